@@ -8,9 +8,9 @@ import type { Verdict } from '../../network/intentions/gate.ts';
 import { Candidates } from './candidates.ts';
 import { Deadlines, type TimedLoop } from './deadlines.ts';
 import { Journey, type SavedWork } from './journey.ts';
-import { Leg, type LegOwner, type Loss } from './leg.ts';
+import { type Leg, type LegOwner, type Loss, newLeg } from './leg.ts';
 import type { Limits } from './limits.ts';
-import { type Event, type NoRoom, nextStep, type Opening } from './next-step.ts';
+import { type Event, type NoRoom, nextStep, type Opening, type TimedEvent } from './next-step.ts';
 import { Terms } from './terms.ts';
 import type { AttemptsContext, Failure, Plan, Target, Work } from './work.ts';
 
@@ -22,7 +22,7 @@ export class Attempts implements LegOwner, TimedLoop {
   readonly #context: AttemptsContext;
   readonly #work: Work;
   readonly #plan: Plan;
-  readonly #journey: Journey;
+  readonly #journey: Readonly<Journey>;
   readonly #terms: Terms;
   readonly #deadlines: Deadlines;
   #candidates: Candidates;
@@ -65,11 +65,11 @@ export class Attempts implements LegOwner, TimedLoop {
   }
 
   /** Instead of `start`: continues the work of an earlier process, on the leg that is returned. */
-  resume(saved: SavedWork): Leg {
+  resume(saved: SavedWork, { isHeard = false } = {}): Leg {
     const attempt = saved.instance && this.#context.balancer.adopt(saved.instance, saved.place.host);
     attempt?.countAsRequest(this.#work.isRequest);
-    const leg = new Leg(this, { ...saved, attempt });
-    leg.isOnTrial = true;
+    const leg = newLeg(this, { ...saved, attempt });
+    leg.resume(saved, isHeard);
     this.#journey.resume(saved, leg);
     // The protocol must have the leg before that can end.
     queueMicrotask(() => this.askGate());
@@ -141,23 +141,31 @@ export class Attempts implements LegOwner, TimedLoop {
     this.#queued = undefined;
   }
 
-  /** Returns whether it has opened a leg. `lost` is the leg that the event is about. */
-  #advance(event: Event, lost?: Leg): boolean {
+  /** `subject` is the leg that the event is about. */
+  #advance(event: Event, subject?: Leg): void {
     const step = nextStep(event, this.#work, this.#journey);
     if (step.kind === 'give up') this.#giveUp(step.failure);
+    else if (step.kind === 'end') this.lost(subject!, step.loss, step.cause);
     else if (step.kind !== 'wait') {
-      const leg = this.#choose(step, lost);
-      if (leg !== undefined) return this.#open(leg) || this.#advance(event, lost);
-      this.#advance({ kind: 'no candidate', cause: event.kind === 'lost' ? event.cause : '' });
+      const leg = this.#choose(step, subject);
+      if (leg === undefined) this.#advance({ kind: 'no candidate', cause: event.kind === 'lost' ? event.cause : '' });
+      else if (!this.#open(leg)) this.#advance(event, subject);
+      else if (event.kind === 'slow' || event.kind === 'late') this.#overtaken(subject!, step);
     } else if (step.for === 'container') void this.#awaitContainer();
     else if (step.for === 'room') this.#awaitRoom(step.noRoom, step.ms);
-    return false;
+  }
+
+  /** Another leg has been opened, because this one took too long. */
+  #overtaken(leg: Leg, { kind, replaces }: Opening): void {
+    if (kind !== 'hedge') this.#candidates.passedOver(leg);
+    if (replaces === undefined) leg.attempt?.doubted({ waitedMs: leg.silentMs, isFirst: true });
+    else this.lost(leg, 'timeout', replaces);
   }
 
   #choose(step: Opening, lost: Leg | undefined): Leg | undefined {
     const candidate = this.#candidates.next(step, lost);
     if (candidate === undefined) return undefined;
-    const leg = new Leg(this, candidate);
+    const leg = newLeg(this, candidate);
     leg.attempt?.countAsRequest(this.#work.isRequest);
     this.#journey.opened(leg, step);
     // A hedge whose first leg has ended is the client's only way.
@@ -173,7 +181,7 @@ export class Attempts implements LegOwner, TimedLoop {
     else {
       void verdict.address.then((address) => {
         if (address === undefined) leg.lost('broken', `${leg.host} has no address`);
-        else leg.host = address;
+        else leg.resolved(address);
         if (this.legs.includes(leg) && !this.#open(leg)) this.#goOnWithout(leg, 'denied', '');
       });
     }
@@ -184,8 +192,8 @@ export class Attempts implements LegOwner, TimedLoop {
     const [{ sender }, { attempt, isStandIn }] = [this.#plan, leg];
     const question = { sender, place: leg, instance: attempt?.instance, isStandIn, mayTry, mayWait };
     const verdict = this.#context.gate?.judge(question) ?? allowed;
-    leg.isOnTrial = verdict.kind === 'try';
-    if (verdict.kind === 'deny') this.#journey.denial = verdict;
+    leg.setTrial(verdict.kind === 'try');
+    if (verdict.kind === 'deny') this.#journey.denied(verdict);
     return verdict;
   }
 
@@ -213,23 +221,19 @@ export class Attempts implements LegOwner, TimedLoop {
     this.#work.lasted?.();
   }
 
-  hedge(): boolean {
-    return this.#advance({ kind: 'late', hasRoom: this.#terms.hasRoom });
+  get hasRoom(): boolean {
+    return this.#terms.hasRoom;
   }
 
-  passOver(leg: Leg, cause: string): void {
-    if (this.legs.length === 1) {
-      if (!this.#advance({ kind: 'slow' })) return;
-      this.#candidates.passedOver(leg);
-    }
-    this.lost(leg, 'timeout', cause);
+  overdue(event: TimedEvent, leg: Leg): void {
+    this.#advance(event, leg);
   }
 
   lost(leg: Leg, given: Loss, cause: string): boolean {
     if (!this.legs.includes(leg)) return false;
     // A guard drops the SYN of a stranger, so any other loss on trial is the fault of the instance.
     const isDropped = leg.isOnTrial && !leg.isConnected && given === 'timeout';
-    if (isDropped) this.#journey.unansweredTrials++;
+    if (isDropped) this.#journey.trialDropped();
     const loss = isDropped && this.#verdictOn(leg, {}).kind === 'deny' ? 'denied' : given;
     leg.blame(loss, cause);
     this.#end(leg);
@@ -249,7 +253,7 @@ export class Attempts implements LegOwner, TimedLoop {
     // A 4xx is the answer of every instance, unless they differ. A frozen one gives no better answer either.
     const mayDoBetter = this.#terms.mayAnswersDiffer && this.limits.hedgeMs > 0 && !first.attempt?.frozenMs;
     if (httpStatus < 500 && !mayDoBetter) return false;
-    first.hasFailedHedge = true;
+    first.hedgeFailed();
     if (httpStatus >= 500) leg.judged(`status ${httpStatus}`);
     return this.lost(leg, 'stale', `status ${httpStatus}`);
   }
@@ -268,7 +272,7 @@ export class Attempts implements LegOwner, TimedLoop {
   finish(problem?: string): void {
     const journey = this.#journey;
     if (journey.isOver) return;
-    journey.isOver = true;
+    journey.finished();
     this.#deadlines.stop();
     this.#leave?.();
     this.#leaveQueue();
@@ -311,7 +315,6 @@ export class Attempts implements LegOwner, TimedLoop {
 
   #end(leg: Leg): void {
     this.#journey.ended(leg);
-    leg.cancel?.();
-    leg.attempt?.closed();
+    leg.close();
   }
 }

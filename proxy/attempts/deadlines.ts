@@ -1,16 +1,16 @@
-// The time limits of one request or connection: when a leg is given up, when another instance is asked
-// as well, and when an instance is doubted. next-step.ts decides what follows from that.
+// Measures the time of one request or connection, and reports each timeout that a leg has reached.
+// next-step.ts decides what follows from that.
 //
 // Without a limit that the operator has set, only one thing ends a connection that TCP would keep: its
 // machine answers nothing, and the registry no longer offers its instance. A process that ignores
 // its client's keepalive counts like such a machine.
 
 import type { Timer } from '../../common/runtime/clock.ts';
-import { formatDuration } from '../../common/runtime/units.ts';
 import { doubtMs } from '../balance/probe-ration.ts';
 import type { Leg } from './leg.ts';
 import type { Limits } from './limits.ts';
-import type { AttemptsContext, Failure, Target, Work } from './work.ts';
+import type { TimedEvent, Timeout } from './next-step.ts';
+import type { AttemptsContext, Target, Work } from './work.ts';
 
 const tickMsMin = 25;
 /** How long the machine of an instance that is not offered may be away. */
@@ -20,8 +20,6 @@ const idleAwayMsMax = 5 * 60_000;
 /** How long a client waits for a refusal that its proxy expects. */
 const trialLimits = { connectMs: 300, lastConnectMs: 300 } as const;
 const awayLookMs = 5_000;
-/** After an instance has been frozen for this long, a safe request goes to another one as well. */
-const frozenHedgeMs = 60_000;
 
 /** `missing`: its agent has registered it, and may only be cut off. `down`: it fails its checks, or was removed. */
 type Standing = 'offered' | 'missing' | 'down';
@@ -37,6 +35,10 @@ const timedLimits = [
 ] as const;
 type TimedLimit = (typeof timedLimits)[number];
 
+/** `isDue`: the client waits for the answer to begin. */
+type Tick = Readonly<{ tickMs: number; frozenMs: number; isDue: boolean }>;
+
+/** The loop of attempts.ts, as its deadlines see it. */
 export interface TimedLoop {
   readonly target: Target;
   /** `lasted` may change them. */
@@ -44,11 +46,9 @@ export interface TimedLoop {
   /** Those that are open. */
   readonly legs: readonly Leg[];
   readonly isAnswered: boolean;
-  /** Gives the work to one more instance that is not avoided. Returns false if it cannot. */
-  hedge(): boolean;
-  /** Gives up a leg that is still connecting, unless it is the last candidate. */
-  passOver(leg: Leg, cause: string): void;
-  abort(failure: Failure): void;
+  /** The rule `max-connections` allows another leg. */
+  readonly hasRoom: boolean;
+  overdue(event: TimedEvent, leg: Leg): void;
   /** The work has been open for this much longer. */
   lasted(ms: number): void;
 }
@@ -111,70 +111,59 @@ export class Deadlines {
   }
 
   #tick(leg: Leg, tickMs: number): void {
-    leg.silentMs += tickMs;
-    if (!leg.isConnected) {
-      this.#limitConnecting(leg);
-      return;
-    }
-    leg.unheardMs += tickMs;
-    if (leg.unansweredMs !== undefined) leg.unansweredMs = leg.link?.isAsked ? leg.unansweredMs + tickMs : undefined;
-    const { hedgeMs, responseMs, idleMs, frozenMs, unmatchedMs } = this.#limits;
-    const { isClientsTurn, isRequest, repeat } = this.#work;
-    const isDue = !this.#loop.isAnswered && !isClientsTurn;
-    const frozenForMs = isClientsTurn ? 0 : this.#doubt(leg, tickMs);
-    if (isDue && responseMs > 0 && this.#counted('responseMs', leg.silentMs) > responseMs) {
-      leg.lost('timeout', `no response within ${formatDuration(responseMs)}`);
-    } else if (idleMs > 0 && this.#counted('idleMs', leg.silentMs) > idleMs && !(isDue && isRequest)) {
-      this.#loop.abort({ kind: 'idle', cause: 'idle' });
-    } else if (frozenMs > 0 && this.#counted('frozenMs', frozenForMs) >= frozenMs) {
-      leg.lost('timeout', `instance: frozen for ${formatDuration(frozenMs)}`);
-    } else if (unmatchedMs > 0 && this.#counted('unmatchedMs', this.#countUnmatched(leg, tickMs)) > unmatchedMs) {
-      const cause = 'the instance no longer matches';
-      // That is no fault of the instance, and another one may answer.
-      if (isDue && repeat === 'safe') leg.lost('stale', cause);
-      else this.#loop.abort({ kind: 'broken', cause });
-    }
-    if (leg.unheardMs % awayLookMs < tickMs && this.#isDead(leg, frozenForMs)) {
-      leg.lost('timeout', 'instance: it is no longer available, and its machine does not answer');
-    }
-    if (this.#work.isOwed?.(leg)) leg.attempt?.owing(leg.silentMs);
-    if (!isDue || !this.#loop.legs.includes(leg)) return;
-    if (isRequest) leg.attempt?.waiting(leg.silentMs);
-    if (repeat !== 'safe') return;
-    const isLate = hedgeMs > 0 && this.#counted('hedgeMs', leg.silentMs) > hedgeMs;
-    if (isRequest && frozenForMs > 0 && this.#standingOf(leg) === 'down') {
-      if (leg.hasFailedHedge || this.#loop.hedge()) leg.lost('timeout', 'it is frozen and has failed its checks');
-    } else if (leg.hasFailedHedge && frozenForMs >= frozenHedgeMs) {
-      leg.lost('timeout', 'it is frozen, and another instance has failed');
-    } else if ((isLate || frozenForMs >= frozenHedgeMs) && this.#loop.hedge()) {
-      leg.attempt?.doubted({ waitedMs: leg.silentMs, isFirst: true });
-    }
+    leg.tick(tickMs);
+    if (leg.isConnected) this.#checkConnected(leg, tickMs);
+    else this.#checkConnecting(leg);
   }
 
-  #limitConnecting(leg: Leg): void {
+  #checkConnecting(leg: Leg): void {
     const { connectMs, lastConnectMs = connectMs } = leg.isOnTrial ? trialLimits : this.#limits;
     if (this.#counted('connectMs', leg.silentMs) <= connectMs) return;
-    const cause = (ms: number): string => `no connection within ${formatDuration(ms)}`;
-    if (this.#counted('lastConnectMs', leg.silentMs) > lastConnectMs) leg.lost('timeout', cause(lastConnectMs));
-    else if (this.#standingOf(leg) === 'down') leg.lost('timeout', cause(connectMs));
-    else this.#loop.passOver(leg, cause(connectMs));
+    const isLast = this.#counted('lastConnectMs', leg.silentMs) > lastConnectMs;
+    const isDown = this.#standingOf(leg) === 'down';
+    this.#loop.overdue({ kind: 'slow', limitMs: isLast ? lastConnectMs : connectMs, isLast, isDown }, leg);
   }
 
-  /** Returns how long the instance has been frozen while the client waited, and none of its bytes were accepted. */
-  #doubt(leg: Leg, tickMs: number): number {
-    if (leg.waitedMs === undefined || leg.attempt === undefined) return 0;
-    const accepted = leg.link?.linkState()?.bytesAccepted ?? leg.bytesSent;
-    leg.waitedMs = accepted > (leg.bytesAccepted ?? accepted) ? 0 : leg.waitedMs + tickMs;
-    leg.bytesAccepted = accepted;
-    if (leg.waitedMs <= doubtMs) return 0;
-    leg.attempt.doubted({ waitedMs: leg.waitedMs, isFirst: !leg.isHeard });
-    return Math.min(leg.waitedMs, leg.attempt.frozenMs);
+  #checkConnected(leg: Leg, tickMs: number): void {
+    const { isClientsTurn, isRequest } = this.#work;
+    const isDue = !this.#loop.isAnswered && !isClientsTurn;
+    const frozenMs = isClientsTurn ? 0 : leg.countFrozen(tickMs);
+    const timeout = this.#timeoutOf(leg, { tickMs, frozenMs, isDue });
+    if (timeout !== undefined) {
+      const limitMs = timeout === 'dead' ? awayMsMax : this.#limits[`${timeout}Ms`];
+      this.#loop.overdue({ kind: 'timeout', timeout, limitMs, isDue }, leg);
+    }
+    if (this.#work.isOwed?.(leg)) leg.attempt?.owing(leg.silentMs);
+    if (!isDue || timeout !== undefined) return;
+    if (isRequest) leg.attempt?.waiting(leg.silentMs);
+    this.#checkLate(leg, frozenMs);
   }
 
-  /** Where the system does not tell whether the machine answers, the probe does. */
-  #isDead(leg: Leg, frozenForMs: number): boolean {
+  /** The first of the timeouts that the leg has reached. */
+  #timeoutOf(leg: Leg, { frozenMs, isDue, tickMs }: Tick): Timeout | undefined {
+    const { silentMs } = leg;
+    if (isDue && this.#exceeds('responseMs', silentMs)) return 'response';
+    if (!(isDue && this.#work.isRequest) && this.#exceeds('idleMs', silentMs)) return 'idle';
+    if (this.#limits.frozenMs > 0 && this.#counted('frozenMs', frozenMs) >= this.#limits.frozenMs) return 'frozen';
+    if (this.#limits.unmatchedMs > 0 && this.#exceeds('unmatchedMs', leg.countUnmatched(tickMs, this.#matches(leg))))
+      return 'unmatched';
+    return leg.unheardMs % awayLookMs < tickMs && this.#isDead(leg, frozenMs) ? 'dead' : undefined;
+  }
+
+  #checkLate(leg: Leg, frozenMs: number): void {
+    const isHedgeDue = this.#exceeds('hedgeMs', leg.silentMs);
+    if (!isHedgeDue && frozenMs === 0) return;
+    const [{ hasFailedHedge }, { hasRoom }, isDown] = [leg, this.#loop, this.#standingOf(leg) === 'down'];
+    this.#loop.overdue({ kind: 'late', isHedgeDue, frozenMs, isDown, hasFailedHedge, hasRoom }, leg);
+  }
+
+  #exceeds(name: 'hedgeMs' | 'responseMs' | 'idleMs' | 'unmatchedMs', waitedMs: number): boolean {
+    return this.#limits[name] > 0 && this.#counted(name, waitedMs) > this.#limits[name];
+  }
+
+  #isDead(leg: Leg, frozenMs: number): boolean {
     if (leg.unheardMs < awayMsMax) return false;
-    const awayMs = Math.max(leg.link?.linkState()?.awayMs ?? frozenForMs, leg.unansweredMs ?? 0);
+    const awayMs = leg.awayMs(frozenMs);
     const standing = awayMs < awayMsMax ? 'offered' : this.#standingOf(leg);
     if (standing !== 'missing') return standing === 'down';
     return (leg.waitedMs ?? 0) >= awayMsMax || awayMs >= idleAwayMsMax;
@@ -187,11 +176,8 @@ export class Deadlines {
     return status === 'critical' ? 'down' : 'offered';
   }
 
-  #countUnmatched(leg: Leg, tickMs: number): number {
-    const [{ attempt }, { target }] = [leg, this.#loop];
-    const matches = attempt === undefined || !('service' in target) || this.#context.balancer.matches(target, attempt);
-    leg.unmatchedMs = matches ? 0 : leg.unmatchedMs + tickMs;
-    // The first tick may come just after the change.
-    return leg.unmatchedMs - tickMs + 1;
+  #matches({ attempt }: Leg): boolean {
+    const { target } = this.#loop;
+    return attempt === undefined || !('service' in target) || this.#context.balancer.matches(target, attempt);
   }
 }

@@ -40,12 +40,12 @@ export class Journey implements Progress {
   isPaid = false;
   failure: Failure | undefined;
   denial: Progress['denial'];
-  unansweredTrials = 0;
   /** The attempts whose instances have refused the connection. */
   refusers: readonly Attempt[] = none;
   isOver = false;
   /** The next process writes the line of the access log. */
   isSaved = false;
+  #unansweredTrials = 0;
   readonly #clock: Clock;
   readonly #plan: Plan;
   #beganMs: number;
@@ -68,7 +68,7 @@ export class Journey implements Progress {
 
   /** Whether a leg may be dialed although the gate guesses that its receiver refuses it. */
   get mayTry(): boolean {
-    return this.unansweredTrials < trialsMax;
+    return this.#unansweredTrials < trialsMax;
   }
 
   opened(leg: Leg, { kind }: Pick<Opening, 'kind'>): void {
@@ -92,6 +92,19 @@ export class Journey implements Progress {
     return true;
   }
 
+  denied(denial: NonNullable<Progress['denial']>): void {
+    this.denial = denial;
+  }
+
+  /** The SYN of a leg on trial got no answer. */
+  trialDropped(): void {
+    this.#unansweredTrials++;
+  }
+
+  finished(): void {
+    this.isOver = true;
+  }
+
   /** Forgets the legs that were denied provisionally. */
   startOver(): void {
     this.denial = undefined;
@@ -104,10 +117,10 @@ export class Journey implements Progress {
   }
 
   /** Continues the journey of an earlier process on `leg`. */
-  resume({ ageMs, answeredMs, bytesReceived, bytesSent }: SavedWork, leg: Leg): void {
+  resume({ ageMs, answeredMs }: SavedWork, leg: Leg): void {
     this.#beganMs -= ageMs;
     this.#answeredMs = answeredMs;
-    this.opened(Object.assign(leg, { bytesSent, bytesReceived, isConnected: true }), { kind: 'connect' });
+    this.opened(leg, { kind: 'connect' });
   }
 
   /** `record`: the fields of the protocol. */

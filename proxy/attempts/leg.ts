@@ -6,6 +6,7 @@ import type { LinkState } from '../../common/port/listener/kernel-tcp.ts';
 import { codeOf, isShortage } from '../../common/runtime/error-text.ts';
 import type { FaultKind } from '../../registry/records/reports/proxy-reports.ts';
 import type { Attempt } from '../balance/attempt.ts';
+import { doubtMs } from '../balance/probe-ration.ts';
 import type { Dialogue } from '../sockets/dialogue.ts';
 import type { Place } from '../sockets/open-instance.ts';
 
@@ -39,8 +40,14 @@ export interface Candidate {
   readonly isStandIn?: boolean | undefined;
 }
 
-export class Leg {
-  /** Before the leg is opened, a name may be replaced by its address. */
+/** Only its own methods change a leg. */
+export type Leg = Readonly<LegState>;
+
+export function newLeg(owner: LegOwner, candidate: Candidate): Leg {
+  return new LegState(owner, candidate);
+}
+
+class LegState {
   host: string;
   readonly port: number;
   /** Undefined for a host that is no instance. */
@@ -57,21 +64,20 @@ export class Leg {
   /** Bytes of the client, and of the instance. */
   bytesSent = 0;
   bytesReceived = 0;
-  /** How long nothing has moved; the loop counts it. */
+  /** How long nothing has moved. This and the following times are counted in ticks (deadlines.ts). */
   silentMs = 0;
-  /** How long the instance has sent nothing; the loop counts it. */
+  /** How long the instance has sent nothing. */
   unheardMs = 0;
-  /** How long the instance has left its client's keepalive unanswered, if it has; the loop counts it. */
-  unansweredMs: number | undefined;
-  /** How long the destination has not led to the instance; the loop counts it. */
-  unmatchedMs = 0;
   /** How long the client has waited since the instance last accepted its bytes; undefined if it has an answer. */
   waitedMs: number | undefined;
-  /** What the instance had accepted at the last look during this wait. */
-  bytesAccepted: number | undefined;
-  link: Link | undefined;
-  /** Ends what the protocol does on this leg. */
-  cancel: (() => void) | undefined;
+  /** How long the instance has left its client's keepalive unanswered, if it has. */
+  unansweredMs: number | undefined;
+  /** How long the destination has not led to the instance. */
+  #unmatchedMs = 0;
+  /** What the instance had accepted at the last tick of this wait. */
+  #bytesAccepted: number | undefined;
+  #link: Link | undefined;
+  #cancel: (() => void) | undefined;
   readonly #owner: LegOwner;
 
   constructor(owner: LegOwner, { attempt, isStandIn = false, place: { host, port } }: Candidate) {
@@ -82,9 +88,82 @@ export class Leg {
     this.isStandIn = isStandIn;
   }
 
+  /** Continues where an earlier process has stopped. No gate of this process has allowed it yet. */
+  resume(
+    { bytesReceived, bytesSent }: Readonly<Record<'bytesSent' | 'bytesReceived', number>>,
+    isHeard: boolean,
+  ): void {
+    [this.bytesSent, this.bytesReceived] = [bytesSent, bytesReceived];
+    [this.isConnected, this.isOnTrial, this.isHeard] = [true, true, isHeard];
+  }
+
+  /** Replaces the name of the host, before the leg is opened. */
+  resolved(address: string): void {
+    this.host = address;
+  }
+
+  setTrial(isOnTrial: boolean): void {
+    this.isOnTrial = isOnTrial;
+  }
+
+  hedgeFailed(): void {
+    this.hasFailedHedge = true;
+  }
+
+  /** The leg uses this connection from now on. */
+  use(link: Link | undefined): void {
+    this.#link = link;
+  }
+
+  /** `cancel` ends what the protocol does on this leg. It replaces the last one. */
+  onCancel(cancel: () => void): void {
+    this.#cancel = cancel;
+  }
+
+  /** The loop is done with this leg. */
+  close(): void {
+    this.#cancel?.();
+    this.attempt?.closed();
+  }
+
+  tick(ms: number): void {
+    this.silentMs += ms;
+    if (!this.isConnected) return;
+    this.unheardMs += ms;
+    if (this.unansweredMs !== undefined) this.unansweredMs = this.#link?.isAsked ? this.unansweredMs + ms : undefined;
+  }
+
+  /** Counts a tick of the client's wait. Returns how long the instance has been frozen, and has accepted no bytes. */
+  countFrozen(ms: number): number {
+    if (this.waitedMs === undefined || this.attempt === undefined) return 0;
+    const accepted = this.#link?.linkState()?.bytesAccepted ?? this.bytesSent;
+    this.waitedMs = accepted > (this.#bytesAccepted ?? accepted) ? 0 : this.waitedMs + ms;
+    this.#bytesAccepted = accepted;
+    if (this.waitedMs <= doubtMs) return 0;
+    this.attempt.doubted({ waitedMs: this.waitedMs, isFirst: !this.isHeard });
+    return Math.min(this.waitedMs, this.attempt.frozenMs);
+  }
+
+  /** Counts a tick. Returns for how long the destination has certainly not led to the instance. */
+  countUnmatched(ms: number, isMatched: boolean): number {
+    this.#unmatchedMs = isMatched ? 0 : this.#unmatchedMs + ms;
+    // The first tick may come just after the change.
+    return this.#unmatchedMs - ms + 1;
+  }
+
+  /** How long the instance's machine has answered nothing. Where the system does not tell, the probe does. */
+  awayMs(frozenMs: number): number {
+    return Math.max(this.#link?.linkState()?.awayMs ?? frozenMs, this.unansweredMs ?? 0);
+  }
+
+  /** Flow control has let bytes move again, so the pause was no silence of the instance. */
+  unblocked(): void {
+    this.silentMs = 0;
+  }
+
   /** Passes on the client's keepalive. */
   askServer(): void {
-    this.unansweredMs = this.link?.askServer?.() === false ? (this.unansweredMs ?? 0) : undefined;
+    this.unansweredMs = this.#link?.askServer?.() === false ? (this.unansweredMs ?? 0) : undefined;
   }
 
   connected(): void {
@@ -106,7 +185,7 @@ export class Leg {
     this.silentMs = 0;
     this.unheardMs = 0;
     this.waitedMs = undefined;
-    this.bytesAccepted = undefined;
+    this.#bytesAccepted = undefined;
     this.bytesReceived += bytes;
     this.attempt?.received(bytes);
   }
@@ -118,7 +197,7 @@ export class Leg {
 
   /** Bytes flow in both directions from now on, and the joined sockets end themselves. */
   joined(dialogue: Dialogue): void {
-    this.cancel = undefined;
+    this.#cancel = undefined;
     if (dialogue.isAsked) this.waitedMs ??= 0;
     this.attempt?.carries(dialogue);
   }

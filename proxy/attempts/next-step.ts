@@ -1,11 +1,12 @@
-// What the proxy does next for one request or connection: wait, connect, retry, hedge, or give up.
-// attempts.ts reports each event here and carries the step out, so this file has all rules about
-// further tries. Pure.
+// What the proxy does next for one request or connection: wait, connect, retry, hedge, end a leg, or
+// give up. attempts.ts reports each event here and carries the step out, so this file has all rules
+// about further tries, and about what a timeout means. Pure.
 //
 // A try that an instance has certainly not processed costs nothing. Any other try is a *delivery*.
 // Work is delivered twice at most, and the retry budget of its service pays for the second time.
 
 import { unreachable } from '../../common/runtime/assert.ts';
+import { formatDuration } from '../../common/runtime/units.ts';
 import type { Loss } from './leg.ts';
 import type { Attention, Failure, Work } from './work.ts';
 
@@ -14,6 +15,8 @@ const deliveriesMax = 2;
 const legsMax = 32;
 /** A client may connect again before its instance has closed the last connection, or may be about to close. */
 const briefWaitMs = 500;
+/** After an instance has been frozen for this long, a safe request goes to another one as well. */
+const frozenHedgeMs = 60_000;
 
 /** A limit on connections has no place for the work. */
 export interface NoRoom {
@@ -24,6 +27,29 @@ export interface NoRoom {
   readonly queueMs: number;
   /** The queue was already long when the work came. */
   readonly isCrowded: boolean;
+}
+
+/** What deadlines.ts has measured at one leg. `limitMs` is the timeout that has passed. */
+export type TimedEvent =
+  /** It is still connecting. `isLast`: also the time for the last candidate is over. `isDown`: see `Late`. */
+  | { readonly kind: 'slow'; readonly limitMs: number; readonly isLast: boolean; readonly isDown: boolean }
+  /** `dead`: its machine answers nothing, and the registry no longer offers it. `isDue`: the client waits for an answer. */
+  | { readonly kind: 'timeout'; readonly timeout: Timeout; readonly limitMs: number; readonly isDue: boolean }
+  | Late;
+
+export type Timeout = 'response' | 'idle' | 'frozen' | 'unmatched' | 'dead';
+
+/** A leg has the work, and its answer is overdue, or its instance is frozen. */
+interface Late {
+  readonly kind: 'late';
+  /** The time after which the rules of the service want a hedge has passed. */
+  readonly isHedgeDue: boolean;
+  readonly frozenMs: number;
+  /** The instance fails its checks, or was removed. */
+  readonly isDown: boolean;
+  readonly hasFailedHedge: boolean;
+  /** The rule `max-connections` allows another leg. */
+  readonly hasRoom: boolean;
 }
 
 export type Event =
@@ -37,10 +63,7 @@ export type Event =
       readonly wasHeard: boolean;
       readonly cause: string;
     }
-  /** The only leg is still connecting after the connect timeout. It ends if another one opens. */
-  | { readonly kind: 'slow' }
-  /** A leg has the work, and its answer is overdue. */
-  | { readonly kind: 'late'; readonly hasRoom: boolean }
+  | TimedEvent
   /** The balancer has found no instance for the last step. */
   | { readonly kind: 'no candidate'; readonly cause: string };
 
@@ -72,6 +95,8 @@ export interface Opening {
   readonly among: readonly Among[];
   /** The retry budget must allow it. */
   readonly isCharged: boolean;
+  /** If the new leg opens, that of the event ends as a timeout with this cause. */
+  readonly replaces?: string;
 }
 
 export type Step =
@@ -79,28 +104,30 @@ export type Step =
   | { readonly kind: 'wait'; readonly for: 'leg' | 'container' }
   /** Until a place comes free, for at most `ms`. */
   | { readonly kind: 'wait'; readonly for: 'room'; readonly ms: number; readonly noRoom: NoRoom }
+  /** The leg of the event ends, which is the next event. */
+  | { readonly kind: 'end'; readonly loss: Loss; readonly cause: string }
   | { readonly kind: 'give up'; readonly failure: Failure };
 
-type Kind = Pick<Work, 'repeat'>;
+type Kind = Pick<Work, 'isRequest' | 'repeat'>;
 
 const waitForLeg: Step = { kind: 'wait', for: 'leg' };
 
 export function nextStep(event: Event, work: Kind, progress: Progress): Step {
-  const { deliveries, isAnswered, isPaid, legCount, openLegs } = progress;
-  const mayOpen = deliveries < deliveriesMax && legCount < legsMax;
+  const { isAnswered, openLegs } = progress;
   switch (event.kind) {
     case 'begun':
       if (event.noRoom !== undefined) return withoutRoom(event.noRoom);
-      return mayOpen ? opening(['untried'], progress) : withoutCandidate('', work, progress);
+      return mayOpen(progress) ? opening(['untried'], progress) : withoutCandidate('', work, progress);
     case 'slow':
-      return mayOpen && work.repeat !== 'never' ? opening(['untried'], progress) : waitForLeg;
-    case 'late': {
-      const mayHedge = work.repeat === 'safe' && event.hasRoom && deliveries + openLegs < deliveriesMax;
-      return mayOpen && mayHedge ? { kind: 'hedge', among: ['sound'], isCharged: !isPaid } : waitForLeg;
-    }
+      return afterSlow(event, work, progress);
+    case 'late':
+      return afterLate(event, work, progress);
+    case 'timeout':
+      return afterTimeout(event, work);
     case 'lost':
       if (openLegs > 0) return waitForLeg;
-      if (isAnswered || !mayOpen || !mayRepeat(event, work)) return withoutCandidate(event.cause, work, progress);
+      if (isAnswered || !mayOpen(progress) || !mayRepeat(event, work))
+        return withoutCandidate(event.cause, work, progress);
       // An instance that has only closed a connection is not in trouble. So the budget does not pay, and no worse priority is needed.
       if (event.loss === 'stale' || event.loss === 'declined') {
         return { ...opening(['equal', 'same', 'untried', 'slow'], progress), isCharged: false };
@@ -110,6 +137,56 @@ export function nextStep(event: Event, work: Kind, progress: Progress): Step {
       return withoutCandidate(event.cause, work, progress);
     default:
       return unreachable(event);
+  }
+}
+
+function mayOpen({ deliveries, legCount }: Progress): boolean {
+  return deliveries < deliveriesMax && legCount < legsMax;
+}
+
+function timedOut(cause: string): Step {
+  return { kind: 'end', loss: 'timeout', cause };
+}
+
+/** The last candidate gets more time than the others, unless it is down. */
+function afterSlow({ isDown, isLast, limitMs }: Event & { kind: 'slow' }, { repeat }: Kind, progress: Progress): Step {
+  const cause = `no connection within ${formatDuration(limitMs)}`;
+  if (isLast || isDown || progress.openLegs > 1) return timedOut(cause);
+  return mayOpen(progress) && repeat !== 'never' ? { ...opening(['untried'], progress), replaces: cause } : waitForLeg;
+}
+
+function afterLate(late: Late, { isRequest, repeat }: Kind, progress: Progress): Step {
+  const { frozenMs, hasFailedHedge, hasRoom, isDown, isHedgeDue } = late;
+  if (repeat !== 'safe') return waitForLeg;
+  const mayHedge = hasRoom && mayOpen(progress) && progress.deliveries + progress.openLegs < deliveriesMax;
+  const hedge: Opening = { kind: 'hedge', among: ['sound'], isCharged: !progress.isPaid };
+  if (isRequest && frozenMs > 0 && isDown) {
+    const cause = 'it is frozen and has failed its checks';
+    return hasFailedHedge ? timedOut(cause) : mayHedge ? { ...hedge, replaces: cause } : waitForLeg;
+  }
+  const isLongFrozen = frozenMs >= frozenHedgeMs;
+  if (isLongFrozen && hasFailedHedge) return timedOut('it is frozen, and another instance has failed');
+  return mayHedge && (isHedgeDue || isLongFrozen) ? hedge : waitForLeg;
+}
+
+function afterTimeout({ isDue, limitMs, timeout }: Event & { kind: 'timeout' }, { repeat }: Kind): Step {
+  switch (timeout) {
+    case 'response':
+      return timedOut(`no response within ${formatDuration(limitMs)}`);
+    case 'frozen':
+      return timedOut(`instance: frozen for ${formatDuration(limitMs)}`);
+    case 'dead':
+      return timedOut('instance: it is no longer available, and its machine does not answer');
+    case 'idle':
+      return { kind: 'give up', failure: { kind: 'idle', cause: 'idle' } };
+    case 'unmatched': {
+      const cause = 'the instance no longer matches';
+      // That is no fault of the instance, and another one may answer.
+      if (isDue && repeat === 'safe') return { kind: 'end', loss: 'stale', cause };
+      return { kind: 'give up', failure: { kind: 'broken', cause } };
+    }
+    default:
+      return unreachable(timeout);
   }
 }
 

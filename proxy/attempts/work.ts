@@ -37,7 +37,7 @@ export interface Work {
   attention?(): Attention;
   /** Called about once a second, or more often, while the work is open. */
   lasted?(): void;
-  /** Starts the work on this leg, and sets `leg.cancel`. */
+  /** Starts the work on this leg, and calls `leg.onCancel`. */
   open(leg: Leg): void;
   /** The loop has given up and cancelled all legs. Informs the client. */
   abort(failure: Failure): void;

@@ -199,11 +199,10 @@ function resumeJoined(joined: JoinedSockets, context: TunnelContext): SavedWork 
     record: () => saved.record,
   };
   const attempts = new Attempts(context, work, { ...saved, limits: limitsOf(saved) });
-  const leg = attempts.resume(saved);
+  const leg = attempts.resume(saved, { isHeard: saved.bytesReceived > 0 });
   const { socket } = joined.instance;
-  if (socket instanceof InstanceSocket) leg.link = socket;
+  if (socket instanceof InstanceSocket) leg.use(socket);
   leg.joined(joined.dialogue);
-  leg.isHeard = saved.bytesReceived > 0;
   joined.owner = { attempts, leg, turns: context.turns };
   return saved;
 }

@@ -84,7 +84,7 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
     const leg = this.#attempts.resume(work);
     const connection = this.#context.pool.adopt(leg, fd);
     this.#connections.push(connection);
-    leg.cancel = () => connection.cancel(leg);
+    leg.onCancel(() => connection.cancel(leg));
     connection.continueAt(position, { leg, user: this, head: this.#request.head, text: '' });
   }
 
@@ -146,7 +146,7 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
     const connection = (isNew ? undefined : pool.take(leg, need)) ?? pool.open(leg, need);
     connection.hasLogin ||= head.logsIn;
     this.#connections.push(connection);
-    leg.cancel = () => connection.cancel(leg);
+    leg.onCancel(() => connection.cancel(leg));
     const text = headText(head, {
       target: url,
       via: peer.destination ? undefined : via,

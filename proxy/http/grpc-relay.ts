@@ -88,7 +88,7 @@ export class GrpcRelay implements Work, StreamReceiver {
       ready: (upstream: Http2Upstream) => this.#send(leg, upstream),
       failed: (error: Error) => leg.failed(error),
     };
-    leg.cancel = () => http2Pool.cancel(leg, waiting);
+    leg.onCancel(() => http2Pool.cancel(leg, waiting));
     http2Pool.request(leg, waiting);
   }
 
@@ -155,11 +155,11 @@ export class GrpcRelay implements Work, StreamReceiver {
       },
     };
     this.#instance = instance;
-    leg.link = upstream;
-    leg.cancel = () => {
+    leg.use(upstream);
+    leg.onCancel(() => {
       this.#messages.detach(sink);
       instance.cancel();
-    };
+    });
     leg.connected();
     leg.sent(0);
     this.#messages.attach(sink);

@@ -9,8 +9,7 @@ import { wasReset } from '../sockets/endings.ts';
 import { adoptInstance, type InstanceSocket, openInstance, type Place } from '../sockets/open-instance.ts';
 import { SocketWriter } from '../sockets/socket-writer.ts';
 import { invalidLine, linesOf, MessageError, type RawHeaders } from './header-fields.ts';
-import type { ReaderPosition } from './message-reader.ts';
-import { type Framing, MessageReader, type MessageReceiver } from './message-reader.ts';
+import { type Framing, MessageReader, type MessageReceiver, type ReaderPosition } from './message-reader.ts';
 import type { RequestHead } from './request-fields.ts';
 import { type ResponseHead, readResponseHead } from './response-head.ts';
 import type { TurnWrites } from './turn-writes.ts';
@@ -110,7 +109,7 @@ export class UpstreamConnection implements MessageReceiver, Sink {
 
   send(delivery: Delivery): void {
     this.#delivery = delivery;
-    delivery.leg.link = this.#socket;
+    delivery.leg.use(this.#socket);
     this.#response = undefined;
     this.#interims = 0;
     this.#isSent = false;
@@ -124,7 +123,7 @@ export class UpstreamConnection implements MessageReceiver, Sink {
     // That process may have sent a login or a PROXY header.
     this.hasLogin = true;
     this.#delivery = delivery;
-    delivery.leg.link = this.#socket;
+    delivery.leg.use(this.#socket);
     this.#isSent = true;
     this.#reader.continueAt(position);
   }
@@ -170,7 +169,7 @@ export class UpstreamConnection implements MessageReceiver, Sink {
   }
 
   resumeInTurn(): void {
-    if (this.#delivery !== undefined) this.#delivery.leg.silentMs = 0;
+    if (this.#delivery !== undefined) this.#delivery.leg.unblocked();
     this.#inTurn(this.#resume);
   }
 
@@ -291,7 +290,7 @@ export class UpstreamConnection implements MessageReceiver, Sink {
 
   readonly #drained = (): void => {
     if (this.#delivery === undefined) return;
-    this.#delivery.leg.silentMs = 0;
+    this.#delivery.leg.unblocked();
     this.#inTurn(this.#resumeBody);
   };
 

@@ -120,8 +120,8 @@ export class Tunnel implements Work {
       },
       mayBeBrief: this.#firstBytes === undefined,
     });
-    leg.link = instance;
-    leg.cancel = () => instance.destroy();
+    leg.use(instance);
+    leg.onCancel(() => instance.destroy());
     instance.on('error', (error) => {
       if (!this.#isJoined || !leg.isHeard) leg.failed(error);
     });
@@ -166,10 +166,10 @@ export class Tunnel implements Work {
       },
       end: () => instance.end(),
     };
-    leg.cancel = () => {
+    leg.onCancel(() => {
       bytes.detach(sink);
       instance.destroy();
-    };
+    });
     instance.on('drain', () => bytes.drained());
     // In some protocols, the server speaks first.
     leg.sent(0);

@@ -33,7 +33,7 @@ function start(registry: Registry, repeat: Repeat, limits: Partial<Limits> = {},
     repeat,
     open(leg: Leg) {
       started.legs.push(leg);
-      leg.cancel = () => void started.cancelled.push(leg);
+      leg.onCancel(() => void started.cancelled.push(leg));
       if (!isAccepted) return;
       leg.connected();
       leg.sent(1);

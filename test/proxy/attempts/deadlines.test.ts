@@ -29,11 +29,15 @@ function world(instances: Record<string, Registered>, isFrozen = false) {
       awayMs: Math.max(0, clock.monotonicMs() - client.awaySinceMs),
       bytesAccepted: client.accepted,
     });
+    const link = { linkState };
     const work = {
       isRequest: repeat === 'safe',
       isClientsTurn: false,
       repeat,
-      open: (leg: Leg) => void client.legs.push(Object.assign(leg, { link: { linkState } })),
+      open(leg: Leg) {
+        leg.use(link);
+        client.legs.push(leg);
+      },
       abort: (failure: Failure) => void Object.assign(client, { failure }),
       ended() {},
       record: () => ({}),
@@ -44,7 +48,7 @@ function world(instances: Record<string, Registered>, isFrozen = false) {
       limits: limits ?? limitsOf(route),
     });
     attempts.start();
-    return Object.assign(client, { attempts });
+    return Object.assign(client, { attempts, link });
   };
   /** A connection whose instance has greeted it. */
   const join = (settings = '') => {
@@ -139,7 +143,7 @@ test("an instance that ignores its client's keepalive counts as a silent machine
   const ends = async ({ hasKeepalive = true, status = 'critical', isAsked = true, withinMs = 10 * minuteMs }) => {
     const { clock, join, registry } = world({ 'web/a': {} });
     const client = join();
-    Object.assign(client.leg.link, { askServer: () => false, isAsked });
+    Object.assign(client.link, { askServer: () => false, isAsked });
     if (hasKeepalive) client.leg.askServer();
     registry.set({ 'web/a': { status } });
     await clock.runFor(withinMs);

@@ -8,8 +8,10 @@ const open = { legCount: 1, openLegs: 1 };
 const [final, provisional] = [false, true].map((isProvisional) => ({ denial: { cause: 'no', isProvisional } }));
 
 const begun = { kind: 'begun' };
-const slow = { kind: 'slow' };
-const late = { kind: 'late', hasRoom: true };
+const slow = { kind: 'slow', limitMs: 2_000 };
+const late = { kind: 'late', isHedgeDue: true, frozenMs: 0, hasRoom: true };
+const frozen = (frozenMs, facts = {}) => ({ ...late, isHedgeDue: false, frozenMs, ...facts });
+const timeout = (timeout, isDue = true) => ({ kind: 'timeout', timeout, limitMs: 5_000, isDue });
 const none = { kind: 'no candidate', cause: '' };
 const full = (attention, waitedMs, isCrowded = false) => ({
   kind: 'begun',
@@ -18,7 +20,10 @@ const full = (attention, waitedMs, isCrowded = false) => ({
 const missed = (loss) => ({ kind: 'lost', loss, wasDelivered: false, wasHeard: false, cause: loss });
 const lost = (loss, wasHeard = false) => ({ ...missed(loss), wasDelivered: true, wasHeard });
 
-const [get, put, post, upload] = ['safe', 'idempotent', 'unprocessed', 'never'].map((repeat) => ({ repeat }));
+const [get, put, post, upload] = ['safe', 'idempotent', 'unprocessed', 'never'].map((repeat) => ({
+  repeat,
+  isRequest: true,
+}));
 const tcp = { repeat: 'unprocessed' };
 
 const table = [
@@ -54,9 +59,32 @@ const table = [
   ['a second delivery that breaks', lost('broken'), get, { ...delivered, deliveries: 2 }, 'give up: broken'],
   ['the loss of one of two legs', lost('broken'), get, { ...delivered, openLegs: 1 }, 'wait: leg'],
 
-  ['a slow handshake', slow, post, open, 'connect: untried'],
-  ['a slow handshake of the retry', slow, get, { ...delivered, ...open, isPaid: true }, 'retry: untried'],
+  ['a slow handshake', slow, post, open, 'connect: untried, instead'],
+  ['a slow handshake of the retry', slow, get, { ...delivered, ...open, isPaid: true }, 'retry: untried, instead'],
   ['a slow handshake after the body is gone', slow, upload, open, 'wait: leg'],
+  ['a slow handshake of the last candidate', { ...slow, isLast: true }, get, open, 'end: timeout'],
+  ['a slow handshake with an instance that is down', { ...slow, isDown: true }, get, open, 'end: timeout'],
+  ['a slow handshake of a hedge', slow, get, { legCount: 2, openLegs: 2 }, 'end: timeout'],
+
+  ['no response', timeout('response'), post, open, 'end: timeout'],
+  ['a frozen instance', timeout('frozen'), tcp, open, 'end: timeout'],
+  ['a dead machine', timeout('dead'), tcp, open, 'end: timeout'],
+  ['an idle connection', timeout('idle', false), tcp, open, 'give up: idle'],
+  ['a GET at an instance that no longer matches', timeout('unmatched'), get, open, 'end: stale'],
+  ['its response', timeout('unmatched', false), get, open, 'give up: broken'],
+  ['a POST at such an instance', timeout('unmatched'), post, open, 'give up: broken'],
+
+  ['a GET at an instance that has just frozen', frozen(5_000), get, open, 'wait: leg'],
+  ['that GET after a minute', frozen(60_000), get, open, 'hedge: sound, charged'],
+  ['that GET after its hedge has failed', frozen(60_000, { hasFailedHedge: true }), get, open, 'end: timeout'],
+  [
+    'a GET at a frozen instance that is down',
+    frozen(5_000, { isDown: true }),
+    get,
+    open,
+    'hedge: sound, charged, instead',
+  ],
+  ['a POST at such an instance', frozen(5_000, { isDown: true }), post, open, 'wait: leg'],
 
   ['a late GET', late, get, open, 'hedge: sound, charged'],
   ['a late PUT', late, put, open, 'wait: leg'],
@@ -76,7 +104,8 @@ const table = [
 function textOf(step) {
   if (step.kind === 'give up') return `give up: ${step.failure.kind}`;
   if (step.kind === 'wait') return `wait: ${step.for}${step.ms ? `, ${step.ms} ms` : ''}`;
-  return `${step.kind}: ${step.among.join(' ')}${step.isCharged ? ', charged' : ''}`;
+  if (step.kind === 'end') return `end: ${step.loss}`;
+  return `${step.kind}: ${step.among.join(' ')}${step.isCharged ? ', charged' : ''}${step.replaces ? ', instead' : ''}`;
 }
 
 test('the next step follows from the event, the kind of work and its progress', (t) => {
