@@ -1,5 +1,5 @@
-// What the answers to keepalives prove, at no cost. Such an answer shows that its member works and
-// has a leader, so the watch streams on its connection need no probes, and are up to date.
+// How current the watches of a client are. The answer to a keepalive shows at no cost that its member works and has a
+// leader, so the watch streams on its connection need no probes. Without keepalives, each stream's own answers count.
 
 import type { Clock } from '../../runtime/clock.ts';
 
@@ -82,5 +82,56 @@ export class WatchConnections implements WatchProof {
   #earliest(field: 'renewedAtMs' | 'currentAtMs'): number {
     const times = Array.from(this.#byConnection.values(), (entry) => entry[field]);
     return times.length === 0 ? Number.NEGATIVE_INFINITY : Math.min(...times);
+  }
+}
+
+/** A member that is cut off ends its streams within this time, with etcd's default election timeout. */
+const leaderlessMs = 5_000;
+const lateAnswerMs = 1_000;
+
+/** What the answers on one watch stream prove, which counts where no keepalive does. */
+export class StreamFreshness {
+  readonly #clock: Clock;
+  #currentAtMs = Number.NEGATIVE_INFINITY;
+  /** The first request after the last answer. */
+  #askedAtMs: number | undefined;
+  /** The request that was answered last on this stream. */
+  #askedBeforeMs = Number.POSITIVE_INFINITY;
+  #doubtedUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** The watches have got all that was acknowledged before this time. */
+  get currentAtMs(): number {
+    return this.#currentAtMs;
+  }
+
+  asked(): void {
+    this.#askedAtMs ??= this.#clock.monotonicMs();
+  }
+
+  /** `isProof`: the answer has a revision, and its member does not lag. */
+  answered(isProof: boolean): void {
+    const askedAtMs = this.#askedAtMs;
+    if (askedAtMs === undefined) return;
+    this.#askedAtMs = undefined;
+    if (isProof && askedAtMs >= this.#doubtedUntilMs) {
+      // A member that was paused since the request before answers for a while from its old state.
+      this.#currentAtMs = Math.min(askedAtMs - leaderlessMs, this.#askedBeforeMs);
+      this.#askedBeforeMs = askedAtMs;
+    }
+    if (this.#clock.monotonicMs() - askedAtMs > lateAnswerMs) this.doubt();
+  }
+
+  /** After a late answer or a lost stream, the member may have been paused, and not know yet that it has no leader. */
+  doubt(): void {
+    this.#doubtedUntilMs = this.#clock.monotonicMs() + leaderlessMs;
+  }
+
+  streamEnded(): void {
+    this.#askedAtMs = undefined;
+    this.#askedBeforeMs = Number.POSITIVE_INFINITY;
   }
 }

@@ -1,9 +1,8 @@
-// One stream that carries any number of watches. It gives each an id, routes the responses, probes
-// the server when it is silent, and creates all watches again on the next stream. Where a watch
-// resumes and what its responses mean is decided in watcher.ts. Watches of one stream are not
-// ordered with each other.
+// One stream that carries any number of watches. It gives each an id, routes the responses, and creates all watches
+// again on the next stream. stream-liveness.ts decides when the stream is probed, and watcher.ts where a watch resumes
+// and what its responses mean. Watches of one stream are not ordered with each other.
 
-import type { Clock, Timer } from '../../runtime/clock.ts';
+import type { Clock } from '../../runtime/clock.ts';
 import type { Random } from '../../runtime/random.ts';
 import {
   WatchCreateRequest,
@@ -16,23 +15,11 @@ import { requireLeader } from '../outgoing-call.ts';
 import { createReopeningStream, type ReopeningStream } from '../reopening-stream.ts';
 import { advanceMark, type HistoryMark, judgeHeader } from './history-check.ts';
 import { resumptionParts } from './resumption-parts.ts';
+import { StreamLiveness } from './stream-liveness.ts';
 import { StreamProgress } from './stream-progress.ts';
-import type { WatchProof } from './watch-connections.ts';
+import { StreamFreshness, type WatchProof } from './watch-connections.ts';
 import { watchWithIds } from './watch-ids.ts';
 
-/** Default of `silenceMs`. */
-const silenceDefaultMs = 10_000;
-/** How long a stream may be silent after a create request before it counts as dead. */
-const answerMs = 5_000;
-/** Keepalives may be `silenceDefaultMs` apart, and the answer to the next one takes a moment. */
-const proofGraceMs = 1_000;
-/** Keepalives prove the member, but not the stream. So that is probed after this many silences. */
-const provenSilencesMax = 9;
-/** A shorter loss is a change to another member, which must be quick. */
-export const outageMs = 5_000;
-/** A member that is cut off ends its streams within this time, with etcd's default election timeout. */
-const leaderlessMs = 5_000;
-const lateAnswerMs = 1_000;
 const noWatchId = -1;
 
 export interface WatchStreamOptions {
@@ -77,7 +64,8 @@ export interface CarriedWatch {
 export class WatchStream {
   readonly #service: Partial<WatchProof>;
   readonly #clock: Clock;
-  readonly #silenceMs: number;
+  readonly #liveness: StreamLiveness;
+  readonly #freshness: StreamFreshness;
   readonly #asksProgress: boolean;
   readonly #pace: WatchStreamOptions['pace'];
   readonly #stream: ReopeningStream<WatchRequest>;
@@ -89,21 +77,8 @@ export class WatchStream {
   #lastId = 0;
   /** The latest point that a response on the current stream has shown. */
   #mark: HistoryMark | undefined;
-  /** The last response, or the request that began the wait for one. */
-  #silentSinceMs = 0;
-  #lastHeardMs = 0;
-  /** The first request after the last answer. */
-  #askedAtMs: number | undefined;
-  /** The request that was answered last on this stream. */
-  #askedBeforeMs = Number.POSITIVE_INFINITY;
-  /** After a late answer or a lost stream, the member may have been paused, and not know yet that it has no leader. */
-  #doubtedUntilMs = Number.NEGATIVE_INFINITY;
-  #currentAtMs = Number.NEGATIVE_INFINITY;
-  /** Undefined while the server answers. */
-  #lostAtMs: number | undefined;
   /** Counts the streams that have ended. */
   #generation = 0;
-  #timer: Timer | undefined;
   #progress: StreamProgress | undefined;
   /** The watches up to this id were confirmed before any progress request that can be answered. */
   #lastIncludedId = 0;
@@ -119,7 +94,15 @@ export class WatchStream {
   constructor(service: Service & Partial<WatchProof>, options: SharedStreamOptions) {
     this.#service = service;
     this.#clock = options.clock;
-    this.#silenceMs = options.silenceMs ?? silenceDefaultMs;
+    this.#freshness = new StreamFreshness(options.clock);
+    this.#liveness = new StreamLiveness({
+      clock: options.clock,
+      silenceMs: options.silenceMs,
+      isWaiting: () => this.#unconfirmed.size > 0,
+      provenAtMs: () => (this.#isProxied ? undefined : service.watchesProvenAtMs?.()),
+      probe: () => this.#probe(),
+      drop: (error) => this.drop(error),
+    });
     this.#asksProgress = options.asksProgress ?? false;
     this.#pace = options.pace;
     this.#stream = createReopeningStream<WatchRequest, WatchResponse>({
@@ -137,7 +120,7 @@ export class WatchStream {
   get currentAtMs(): number {
     if (this.isResuming) return this.#resumedAtMs;
     const renewedAtMs = this.#isProxied ? undefined : this.#service.watchesCurrentAtMs?.();
-    return Math.max(this.#currentAtMs, renewedAtMs ?? this.#currentAtMs);
+    return Math.max(this.#freshness.currentAtMs, renewedAtMs ?? Number.NEGATIVE_INFINITY);
   }
 
   /** Not all watches have been confirmed on the current stream yet. Progress is asked for afterwards. */
@@ -179,10 +162,9 @@ export class WatchStream {
   }
 
   #opened(): void {
-    this.#lastHeardMs = this.#clock.monotonicMs();
+    const isOutage = this.#liveness.opened();
     if (this.#asksProgress) this.#startProgress();
     const [first] = this.#watches.keys();
-    const isOutage = this.#lastHeardMs - (this.#lostAtMs ?? this.#lastHeardMs) >= outageMs;
     if (this.#pace === undefined || first === undefined || !isOutage) {
       this.#createAll();
       return;
@@ -218,11 +200,11 @@ export class WatchStream {
       clock: this.#clock,
       send: () => {
         // The first request has no watches, and gets no answer.
-        if (this.#byId.size > 0) this.#askedAtMs ??= this.#clock.monotonicMs();
+        if (this.#byId.size > 0) this.#freshness.asked();
         this.#stream.send(WatchRequest.create({ progressRequest: {} }));
       },
       isSettled: () => this.#unconfirmed.size === 0 && !this.#isCreating && !this.isResuming && this.#byId.size > 0,
-      isProven: () => this.#provenForMs() > 0,
+      isProven: () => this.#liveness.provenForMs > 0,
     });
     this.#progress.start();
   }
@@ -250,11 +232,8 @@ export class WatchStream {
   }
 
   #send(createRequest: WatchCreateRequest): void {
-    if (this.#unconfirmed.size === 0) {
-      this.#silentSinceMs = this.#clock.monotonicMs();
-      this.#armTimer(answerMs);
-    }
-    this.#askedAtMs ??= this.#clock.monotonicMs();
+    if (this.#unconfirmed.size === 0) this.#liveness.beginWait();
+    this.#freshness.asked();
     this.#unconfirmed.add(createRequest.watchId);
     this.#stream.send(WatchRequest.create({ createRequest }));
   }
@@ -265,9 +244,7 @@ export class WatchStream {
 
   #message(response: WatchResponse): void {
     const { canceled, created } = response;
-    this.#lastHeardMs = this.#silentSinceMs = this.#clock.monotonicMs();
-    if (this.#lostAtMs !== undefined) this.#doubtedUntilMs = this.#lastHeardMs + leaderlessMs;
-    this.#lostAtMs = undefined;
+    if (this.#liveness.heard()) this.#freshness.doubt();
     if (this.#wentBack(response)) {
       this.drop(new Error('the server of the watch stream has gone back in its history'));
       return;
@@ -294,15 +271,7 @@ export class WatchStream {
 
   /** etcd's grpc-proxy also answers while its cluster is away, but without a revision. */
   #answered({ header }: WatchResponse): void {
-    const isProof = (header?.revision ?? 0) > 0 && this.#service.watchesLag?.() !== true;
-    if (isProof && this.#askedAtMs !== undefined && this.#askedAtMs >= this.#doubtedUntilMs) {
-      // A member that was paused since the request before answers for a while from its old state.
-      this.#currentAtMs = Math.min(this.#askedAtMs - leaderlessMs, this.#askedBeforeMs);
-      this.#askedBeforeMs = this.#askedAtMs;
-    }
-    const nowMs = this.#clock.monotonicMs();
-    if (nowMs - (this.#askedAtMs ?? nowMs) > lateAnswerMs) this.#doubtedUntilMs = nowMs + leaderlessMs;
-    this.#askedAtMs = undefined;
+    this.#freshness.answered((header?.revision ?? 0) > 0 && this.#service.watchesLag?.() !== true);
   }
 
   /**
@@ -318,18 +287,17 @@ export class WatchStream {
   }
 
   #lost(error: Error | undefined): void {
-    this.#lostAtMs ??= this.#clock.monotonicMs();
+    this.#liveness.lost();
     this.#forgetStream();
     for (const watch of [...this.#watches.keys()]) if (this.#watches.has(watch)) watch.lost(error);
   }
 
   #forgetStream(): void {
     this.#generation++;
-    this.#timer?.cancel();
+    this.#liveness.stop();
     this.#progress?.stop();
     this.#progress = undefined;
-    this.#askedAtMs = undefined;
-    this.#askedBeforeMs = Number.POSITIVE_INFINITY;
+    this.#freshness.streamEnded();
     this.#lastIncludedId = 0;
     this.#isProxied = false;
     this.#parts = [];
@@ -338,44 +306,6 @@ export class WatchStream {
     this.#lastId = 0;
     this.#mark = undefined;
     for (const watch of this.#watches.keys()) this.#watches.set(watch, 0);
-  }
-
-  #armTimer(delayMs: number): void {
-    this.#timer?.cancel();
-    this.#timer = this.#clock.after(delayMs, () => this.#silence());
-  }
-
-  #silence(): void {
-    const nowMs = this.#clock.monotonicMs();
-    const isWaiting = this.#unconfirmed.size > 0;
-    const leftMs = this.#silentSinceMs + (isWaiting ? answerMs : this.#silenceMs) - nowMs;
-    // The silence may be that of a busy cluster, so it counts as an outage.
-    if (leftMs <= 0 && isWaiting) this.#lostAtMs ??= this.#silentSinceMs;
-    if (leftMs > 0) this.#armTimer(leftMs);
-    else if (!isWaiting) this.#probeUnlessProven();
-    else this.drop(new Error(`nothing heard on the watch stream for ${Math.round(nowMs - this.#lastHeardMs)} ms`));
-  }
-
-  #probeUnlessProven(): void {
-    const untilMaxMs = this.#silentSinceMs + provenSilencesMax * this.#silenceMs - this.#clock.monotonicMs();
-    const leftMs = Math.min(this.#provenForMs(), untilMaxMs);
-    if (leftMs > 0) {
-      this.#armTimer(leftMs);
-      return;
-    }
-    const lateMs = this.#clock.monotonicMs() - this.#silentSinceMs - this.#silenceMs;
-    this.#probe();
-    // The wait for a keepalive must not make a dead member last longer than it would without any.
-    if (this.#unconfirmed.size === 0) return;
-    const graceMs = Math.min(lateMs, proofGraceMs);
-    this.#silentSinceMs -= graceMs;
-    this.#armTimer(answerMs - graceMs);
-  }
-
-  /** For how much longer the last keepalive on the same connection proves the member. */
-  #provenForMs(): number {
-    const provenAtMs = this.#isProxied ? undefined : this.#service.watchesProvenAtMs?.();
-    return provenAtMs === undefined ? 0 : provenAtMs + silenceDefaultMs + proofGraceMs - this.#clock.monotonicMs();
   }
 
   /**
