@@ -3,8 +3,8 @@
 // its slot keeps it back. layout-age.ts has the coarser question of whether the cluster is known to be away.
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { outageMs } from '../../common/client/watch/stream-liveness.ts';
 import { ViewAge } from '../../common/client/watch/view-age.ts';
-import { outageMs } from '../../common/client/watch/watch-stream.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { polled, waitUntil } from '../../common/runtime/wait.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';

@@ -53,6 +53,8 @@ export interface PartialFeedOptions extends Omit<MirrorOptions, keyof Receiver>,
 /** Whether the catalog has a topic. `lacks`: it does not, and cannot get it at the moment. */
 export type Possession = 'has' | 'reads' | 'lacks';
 
+type ServiceNeed = Extract<Need, { readonly service: string }>;
+
 export class PartialFeed {
   readonly #options: PartialFeedOptions;
   readonly #mirrors: MirrorSwitch<Mirror>;
@@ -117,32 +119,9 @@ export class PartialFeed {
 
   /** Counts as a use of the topic, unless it is a service that does not exist. */
   possession(need: Exclude<Need, 'routing'>): Possession {
-    const { catalog, coverage, subscriptions } = this.#options;
-    if (typeof need !== 'string' && !('service' in need))
-      return 'node' in need ? this.#ofNode(need) : this.#ofAddress(need);
-    const key = keyOfTopic(need);
-    const missing = this.#isLost ? 'lacks' : 'reads';
-    if (typeof need === 'string') {
-      subscriptions.use(need, key);
-      return coverage.has(key) ? 'has' : missing;
-    }
-    const label = need.isFailed === true ? labelOfService(need.service) : key;
-    const names = this.#partial?.names;
-    const isFallback = need.isFallback === true;
-    // Otherwise the outage of a fallback would turn every mistyped name into an error.
-    if (isFallback && this.#partial?.isLoaded === true && !this.#isLost) this.#partial.directory.keepHashes();
-    const isPresent = catalog.service(label) !== undefined;
-    if (isPresent || need.exists === true || subscriptions.wasUsed(label) || (names?.namesOf(label).length ?? 0) > 0) {
-      subscriptions.use(need, key);
-    }
-    // Another spelling of the name may be on its way.
-    if (coverage.has(key)) return !isPresent && this.#partial?.isReading(label) && !this.#isLost ? 'reads' : 'has';
-    if (names === undefined || !this.#partial!.isLoaded || subscriptions.wasUsed(key)) return missing;
-    const { directory } = this.#partial!;
-    if (isFallback && directory.hasAll && directory.namesOf(label)?.length === 0) return 'has';
-    if (subscriptions.has(key)) return missing;
-    if (this.#isLost) return isFallback && directory.hasAll && directory.mayExist(label) === false ? 'has' : missing;
-    return ({ absent: 'has', asked: 'reads', unknown: 'lacks' } as const)[names.lookFor(need.service, isFallback)];
+    if (typeof need === 'string') return this.#ofList(need);
+    if ('service' in need) return this.#ofService(need);
+    return 'node' in need ? this.#ofNode(need) : this.#ofAddress(need);
   }
 
   /** By the keeper's lists; undefined until they have been read. */
@@ -172,6 +151,46 @@ export class PartialFeed {
     return next instanceof PartialMirror ? next : this.#partial;
   }
 
+  /** The possession of a topic that the catalog does not have. */
+  get #missing(): Possession {
+    return this.#isLost ? 'lacks' : 'reads';
+  }
+
+  #ofList(list: Topic & string): Possession {
+    const key = keyOfTopic(list);
+    this.#options.subscriptions.use(list, key);
+    return this.#options.coverage.has(key) ? 'has' : this.#missing;
+  }
+
+  #ofService(need: ServiceNeed): Possession {
+    const { catalog, coverage, subscriptions } = this.#options;
+    const [key, partial] = [keyOfTopic(need), this.#partial];
+    const label = need.isFailed === true ? labelOfService(need.service) : key;
+    // Otherwise the outage of a fallback would turn every mistyped name into an error.
+    if (need.isFallback === true && partial?.isLoaded === true && !this.#isLost) partial.directory.keepHashes();
+    const isPresent = catalog.service(label) !== undefined;
+    if (isPresent || need.exists === true || this.#isKnown(label)) subscriptions.use(need, key);
+    if (!coverage.has(key)) return this.#ofUncovered(need, key, label);
+    // Another spelling of the name may be on its way.
+    return isPresent || this.#isLost || !this.#partial?.isReading(label) ? 'has' : 'reads';
+  }
+
+  /** Whether a service with this label has been used, or has been found in the directory. */
+  #isKnown(label: string): boolean {
+    return this.#options.subscriptions.wasUsed(label) || (this.#partial?.names.namesOf(label).length ?? 0) > 0;
+  }
+
+  /** The catalog has all there is of a service that does not exist, so this finds out whether it does. */
+  #ofUncovered({ isFallback = false, service }: ServiceNeed, key: string, label: string): Possession {
+    const [{ subscriptions }, partial] = [this.#options, this.#partial];
+    if (partial?.isLoaded !== true || subscriptions.wasUsed(key)) return this.#missing;
+    const lists = isFallback && partial.directory.hasAll ? partial.directory : undefined;
+    if (lists?.namesOf(label)?.length === 0) return 'has';
+    if (subscriptions.has(key)) return this.#missing;
+    if (this.#isLost) return lists?.mayExist(label) === false ? 'has' : 'lacks';
+    return ({ absent: 'has', asked: 'reads', unknown: 'lacks' } as const)[partial.names.lookFor(service, isFallback)];
+  }
+
   #ofNode({ glance, isFailed = false, isTyped, node }: NodeNeed): Possession {
     const { catalog, coverage, subscriptions } = this.#options;
     const key = keyOfTopic({ node, isFailed });
@@ -181,10 +200,10 @@ export class PartialFeed {
       if (!subscriptions.has(once)) subscriptions.use({ node, glance }, once);
       // What was read for another question may be outdated.
       if ((subscriptions.topicOf(once) as NodeTopic).glance === glance)
-        return coverage.has(once) || coverage.has(keyOfTopic('nodes')) ? 'has' : this.#isLost ? 'lacks' : 'reads';
+        return coverage.has(once) || coverage.has(keyOfTopic('nodes')) ? 'has' : this.#missing;
     }
     subscriptions.use({ node, isFailed }, key);
-    if (!coverage.has(key) && !coverage.has(keyOfTopic('nodes'))) return this.#isLost ? 'lacks' : 'reads';
+    if (!coverage.has(key) && !coverage.has(keyOfTopic('nodes'))) return this.#missing;
     // Only the list of all nodes shows other spellings.
     return isTyped === true && catalog.node(node)?.name !== node ? this.possession('nodes') : 'has';
   }
@@ -192,7 +211,7 @@ export class PartialFeed {
   #ofAddress({ address }: AddressNeed): Possession {
     const partial = this.#partial;
     if (this.#options.coverage.isWhole) return 'has';
-    if (partial?.isLoaded !== true || this.#isLost) return this.#isLost ? 'lacks' : 'reads';
+    if (partial?.isLoaded !== true || this.#isLost) return this.#missing;
     const { directory } = partial;
     if (!directory.has('addresses')) return directory.isIndexing ? 'lacks' : this.possession('everything');
     const occupants = partial.addresses.lookFor(address);
