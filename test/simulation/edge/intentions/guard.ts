@@ -1,7 +1,7 @@
 // A guard and its kernel. The kernel keeps its plan when the host or the guard ends, and gets the saved
 // plan at a boot. Its verdicts are those of the product, which another test compares with a real kernel.
 
-import type { GuardLink } from '../../../../network/intentions/host-intentions.ts';
+import type { GuardLink } from '../../../../network/intentions/guard-view.ts';
 import {
   checkedPlan,
   digestOf,
