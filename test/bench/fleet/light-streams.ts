@@ -3,7 +3,7 @@
 // a host asks for that again, to see that the history is the same.
 
 import { resumptionParts } from '../../../common/client/watch/resumption-parts.ts';
-import { outageMs } from '../../../common/client/watch/watch-stream.ts';
+import { outageMs } from '../../../common/client/watch/stream-liveness.ts';
 import type { Event } from '../../../common/wire/api/generated/messages.ts';
 import { methods } from '../../../common/wire/api/generated/service.ts';
 import { decode, encode } from '../../../common/wire/protobuf/codec.ts';

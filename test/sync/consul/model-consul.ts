@@ -8,13 +8,13 @@ import {
   type ConsulRequest,
 } from '../../../common/consul/consul-api.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
-import type { ConsulCheck, ConsulEntry, ConsulNode, ConsulService } from '../../../sync/consul/consul-rows.ts';
+import type { ConsulCheck, ConsulEntry, ConsulNode } from '../../../sync/consul/consul-rows.ts';
 
 export interface Registration {
   readonly Node: string;
   readonly Address: string;
   readonly NodeMeta?: Readonly<Record<string, string>>;
-  readonly Service: ConsulService;
+  readonly Service: ConsulEntry['Service'];
   readonly Check?: { readonly CheckID: string; readonly Status: string };
   /** Instead of `Check`. */
   readonly Checks?: readonly { readonly CheckID: string; readonly Status: string }[];
@@ -22,7 +22,7 @@ export interface Registration {
 
 interface State {
   readonly nodes: Map<string, ConsulNode>;
-  readonly services: Map<string, { node: string; service: ConsulService; checks: readonly ConsulCheck[] }>;
+  readonly services: Map<string, { node: string; service: ConsulEntry['Service']; checks: readonly ConsulCheck[] }>;
   /** Those of the lists. */
   readonly indexes: Record<string, number>;
 }
@@ -36,7 +36,7 @@ export class ModelConsul {
   /** The writes of clients so far. */
   writes = 0;
   /** Called before a client changes or removes something that has this meta. */
-  onOverwrite: (meta: ConsulService['Meta']) => void = () => {};
+  onOverwrite: (meta: ConsulEntry['Service']['Meta']) => void = () => {};
   readonly #clock: Pick<Clock, 'after'>;
   readonly #waiting = new Set<(isAbandoned: boolean) => void>();
   #state: State = { nodes: new Map(), services: new Map(), indexes: {} };
