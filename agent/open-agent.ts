@@ -8,7 +8,7 @@ import { deniedProblems } from '../registry/publish/denied-key.ts';
 import { NameClaim } from '../registry/publish/name-claim.ts';
 import { Registrar } from '../registry/publish/registrar.ts';
 import type { RegistrarOptions } from '../registry/publish/registrar-options.ts';
-import { agentHolder, type HolderPlace } from '../registry/records/leases/lease-record.ts';
+import { agentHolder, type HolderHost } from '../registry/records/leases/lease-record.ts';
 import { Agent, type AgentOptions } from './agent.ts';
 import type { DataDirectory } from './data-directory.ts';
 import type { FileContent } from './definitions/definition-files.ts';
@@ -38,7 +38,7 @@ export interface OpenAgentOptions extends Omit<AgentOptions, 'store' | 'recall' 
   /** See `NameClaimOptions`. */
   readonly mayBeCopy?: boolean | undefined;
   /** For the record of its lease. */
-  readonly machine?: Omit<HolderPlace, 'address'>;
+  readonly machine?: Omit<HolderHost, 'address'>;
   /** Whether the `process` of such a record runs on this machine. */
   readonly isRunning?: (process: string) => boolean;
 }
@@ -102,7 +102,7 @@ export function openAgent(options: OpenAgentOptions): OpenedAgent {
       void memory.changed();
     },
     begin(sourcesRead) {
-      const place = (): HolderPlace => ({
+      const place = (): HolderHost => ({
         ...options.machine,
         mayBeCopy: options.mayBeCopy,
         address: options.hostAddress.current,

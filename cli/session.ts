@@ -5,7 +5,7 @@ import type { Readable } from 'node:stream';
 import type { FetchKeys } from '../access/login/fetch-keys.ts';
 import type { JoinEnvironment } from '../access/trust/join-exchange.ts';
 import type { AccessFiles } from '../access/trust/remote-access.ts';
-import type { Credentials } from '../common/client/auth/token-keeper.ts';
+import type { UserPassword } from '../common/client/auth/token-keeper.ts';
 import type { ClusterClient, OpenClient } from '../common/client/cluster-client.ts';
 import type { EndpointDiscovery } from '../common/client/endpoints/cluster-tracker.ts';
 import { discoverEndpoints, discoveredServerName, type LookupSrv } from '../common/client/endpoints/srv-endpoints.ts';
@@ -89,7 +89,7 @@ export interface ResponderFlags {
 
 export interface OtherCluster {
   readonly tls: ClientTls;
-  readonly credentials: Credentials | undefined;
+  readonly credentials: UserPassword | undefined;
 }
 
 export interface Session extends SessionEnvironment {
@@ -116,7 +116,7 @@ export interface Session extends SessionEnvironment {
 export interface SessionOptions {
   readonly global: GlobalValues;
   readonly endpoints: readonly string[];
-  readonly credentials: Credentials | undefined;
+  readonly credentials: UserPassword | undefined;
   /** Why `endpoints` may be wrong. A verb that uses them ends with this error. */
   readonly problem?: string | undefined;
   /** Whether `client` refuses keys of a newer format, because the verb interprets them. */
@@ -181,7 +181,7 @@ export function createSession(
         ? withFormatGuard(connect(knownEndpoints()), {
             ...environment,
             log: silentLogger,
-            patienceMs: global.commandTimeout,
+            readTimeoutMs: global.commandTimeout,
           })
         : connect(knownEndpoints());
       return shared;

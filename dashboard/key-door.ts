@@ -11,7 +11,7 @@ import { isApiError } from '../common/wire/api/errors.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import { defaultPrefix } from '../registry/records/declaration.ts';
 import { entryName, scopeOf } from '../registry/records/key-owner.ts';
-import { kvRecords } from '../registry/records/kv/kv-layout.ts';
+import { kvRecords } from '../registry/records/kv/kv-records.ts';
 import type { PageCaller } from './dashboard.ts';
 import type { KeyRights } from './keys/key-access.ts';
 import { toChangeKey, toSeeAnyBelow, toSeeKey } from './page-needs.ts';

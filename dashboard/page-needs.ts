@@ -5,7 +5,7 @@ import { type Need, toRead, toReadAll, toWrite, wholeCatalog } from '../access/a
 import { keyLabel } from '../access/acl/route-needs.ts';
 import { denialRecords, labelledKinds } from '../registry/records/access/acl-records.ts';
 import { entryName } from '../registry/records/key-owner.ts';
-import { eventRecords } from '../registry/records/kv/kv-layout.ts';
+import { eventRecords } from '../registry/records/kv/kv-records.ts';
 import { kindOf, ownPrefixes } from '../registry/records/record-kinds.ts';
 import { subscriptionRecords } from '../registry/records/reports/proxy-reports.ts';
 import { queryRecords } from '../registry/records/routing/prepared-query.ts';

@@ -4,7 +4,7 @@
 import { isRead } from '../common/client/calls/retry-policy.ts';
 import type { OpenStream } from '../common/client/service-stream.ts';
 import { type Call, failedStream, type MaybePromise } from '../common/wire/api/call.ts';
-import { decorated, type UnaryCall } from '../common/wire/api/decorated-service.ts';
+import { decorated, type UnaryFunction } from '../common/wire/api/decorated-service.ts';
 import type {
   RangeRequest,
   RangeResponse,
@@ -74,7 +74,7 @@ interface UnaryOptions extends ProxyServiceOptions, ResponseObserver {
   readonly admission: ProxyAdmission;
 }
 
-function forwardUnary(callUpstream: UnaryCall, name: MethodName, options: UnaryOptions): UnaryCall {
+function forwardUnary(callUpstream: UnaryFunction, name: MethodName, options: UnaryOptions): UnaryFunction {
   const { metrics, readTimeoutMs, admission, seen } = options;
   const admit = admission.forMethod(name);
   const timeoutMaxMs = blocking.has(name) ? undefined : readTimeoutMs;

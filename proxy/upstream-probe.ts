@@ -8,8 +8,7 @@ import { outgoingCall } from '../common/client/outgoing-call.ts';
 import type { HealthChecks, Versions } from '../common/port/operations/operations-routes.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { apiVersion, productVersion } from '../common/version.ts';
-import type { StatusResponse } from '../common/wire/api/generated/messages.ts';
-import { RangeRequest, StatusRequest } from '../common/wire/api/generated/messages.ts';
+import { RangeRequest, StatusRequest, type StatusResponse } from '../common/wire/api/generated/messages.ts';
 
 const periodMs = 10_000;
 const timeoutDefaultMs = 5_000;

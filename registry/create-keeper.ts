@@ -2,7 +2,7 @@
 
 import { JournalWriter } from './journal/journal-writer.ts';
 import type { Duty } from './keeper/duty.ts';
-import { FailedHosts } from './keeper/failed-hosts.ts';
+import { FailedHostsDuty } from './keeper/failed-hosts.ts';
 import { ForgetDrains } from './keeper/forget-drains.ts';
 import { HoldInstances } from './keeper/hold-instances.ts';
 import { Keeper, type KeeperOptions } from './keeper/keeper.ts';
@@ -38,7 +38,7 @@ export function createKeeper(
   const duties = (context: TermContext): readonly Duty[] => [
     new HoldInstances({ ...context, ...probes }),
     new ForgetDrains(context),
-    new FailedHosts(context),
+    new FailedHostsDuty(context),
     new ListNames(context),
     new ListLabels(context),
     new ListAddresses(context),

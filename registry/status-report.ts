@@ -9,7 +9,7 @@ import type { Datacenters } from './follow/datacenters.ts';
 import { ReaderPresence, type ReaderPresenceOptions } from './presence/reader-presence.ts';
 import type { AclReport } from './records/nodes/acl-report.ts';
 import { limitProblems, ProblemList } from './records/nodes/problem-list.ts';
-import type { Complaint } from './records/reports/proxy-reports.ts';
+import type { OutlierReport } from './records/reports/proxy-reports.ts';
 import { type DnsLack, type OpenTraffic, openField, type ReaderState } from './records/reports/reader-record.ts';
 import { readWellKnown } from './usage/well-known.ts';
 
@@ -27,7 +27,7 @@ export interface Answering {
   /** How long its clients may go on using an answer. */
   readonly ttlSeconds?: number;
   readonly openTraffic?: () => readonly OpenTraffic[];
-  readonly complaints?: () => readonly Complaint[];
+  readonly complaints?: () => readonly OutlierReport[];
   /** Whether the next process takes over its open traffic, so that drains must go on waiting. */
   readonly isHandingOver?: () => boolean;
 }
@@ -77,7 +77,7 @@ export class StatusReport {
   }
 
   /** See `readWellKnown`. */
-  readWellKnown(): Promise<(complaint: Complaint) => boolean> {
+  readWellKnown(): Promise<(complaint: OutlierReport) => boolean> {
     return readWellKnown(this.#options.service, this.#options.prefix);
   }
 

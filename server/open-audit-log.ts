@@ -1,7 +1,6 @@
 // Opens the files of the audit log, and adds its numbers to the metrics.
 
-import type { RoleEnvironment } from '../common/runtime/role.ts';
-import { StartError } from '../common/runtime/role.ts';
+import { type RoleEnvironment, StartError } from '../common/runtime/role.ts';
 import { AuditFiles } from './audit/audit-files.ts';
 import { AuditLog } from './audit/audit-log.ts';
 import type { AuditOptions } from './audit/audited-service.ts';

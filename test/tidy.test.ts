@@ -5,6 +5,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import test from 'ava';
+import { grouped } from '../common/runtime/grouped.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 const folders = [
@@ -519,6 +520,52 @@ test('no export is unused: its name occurs somewhere else in the product', (t) =
     .flatMap(({ path, code }) => [...code.matchAll(declaration)].map(([, name]) => ({ path, name: name! })))
     .filter(({ name }) => occurrences.get(name) === 1 && !exportsForTests.has(name));
   t.deepEqual(unused, []);
+});
+
+test('an exported type has one meaning within its top-level directory', (t) => {
+  const declaration = /^export (?:abstract )?(?:class|interface|type) (\w+)/gm;
+  const declared = product
+    .filter(({ path }) => !path.includes('/generated/'))
+    .flatMap(({ path, code }) => [...code.matchAll(declaration)].map(([, name]) => ({ path, name })));
+  const files = grouped(declared, ({ name, path }) => `${path.split('/')[0]} ${name}`);
+  t.deepEqual(
+    [...files.values()].filter((same) => same.length > 1),
+    [],
+  );
+});
+
+test('parsed JSON is not cast to a type', (t) => {
+  // Build tools read the project's own files, and the page reads what the same build sends it.
+  const checked = product.filter(({ path }) => !/^(deploy|ui)\//.test(path) && path !== 'bin/entry.ts');
+  const cast = /\b(JSON\.parse|jsonIn|objectIn)\(.*\) as [^u]|: (?!unknown)[A-Z[][^=]* = JSON\.parse\(/;
+  const lines = checked.flatMap(({ path, code }) => code.split('\n').map((line) => `${path}: ${line.trim()}`));
+  t.deepEqual(
+    lines.filter((line) => cast.test(line) && !line.startsWith('common/wire/api/json-scanner.ts')),
+    [],
+  );
+});
+
+test('no modules import each other at load time', (t) => {
+  const statement = /^import (?!type )[^;]*? from '(\.[^']+)'/gm;
+  const graph = new Map(
+    product.map(({ path, text }) => [path, [...text.matchAll(statement)].map(([, name]) => join(dirname(path), name))]),
+  );
+  const [done, cycles] = [new Set(), []];
+  const visit = (path, trail) => {
+    if (trail.includes(path)) cycles.push([...trail.slice(trail.indexOf(path)), path].join(' -> '));
+    else if (!done.has(path)) for (const next of graph.get(path) ?? []) visit(next, [...trail, path]);
+    done.add(path);
+  };
+  for (const path of graph.keys()) visit(path, []);
+  t.deepEqual(cycles, []);
+});
+
+test('a directory has at most 40 source files', (t) => {
+  const sizes = [...grouped(product, ({ path }) => dirname(path))].map(([name, files]) => [name, files.length]);
+  t.deepEqual(
+    sizes.filter(([, size]) => size > 40),
+    [],
+  );
 });
 
 test('members are #private, except those that a mutation must reach', (t) => {

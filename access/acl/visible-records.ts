@@ -44,10 +44,10 @@ import {
   shownNodeOf,
 } from '../../registry/records/nodes/node.ts';
 import { kindOf, ownPrefixes } from '../../registry/records/record-kinds.ts';
+import { emptyServiceRecords, retirementRecords } from '../../registry/records/reports/empty-services.ts';
 import { subscriptionRecords, trafficRecords } from '../../registry/records/reports/proxy-reports.ts';
 import { readerOfName, readerRecords } from '../../registry/records/reports/reader-record.ts';
 import { usageRecords } from '../../registry/records/reports/usage-record.ts';
-import { emptyServiceRecords, retirementRecords } from '../../registry/records/reports/vacancy.ts';
 import { datacenterRecords } from '../../registry/records/routing/datacenter-record.ts';
 import { everyService } from '../../registry/records/routing/routing-keys.ts';
 import { policyRecords } from '../../registry/records/routing/service-policy.ts';

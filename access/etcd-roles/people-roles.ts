@@ -11,7 +11,7 @@ import { serviceNames } from '../../registry/records/instances/instance.ts';
 import { guardPrefix } from '../../registry/records/intentions/guard-records.ts';
 import { intentionRecords } from '../../registry/records/intentions/intention.ts';
 import { noteRecords } from '../../registry/records/journal/change-note.ts';
-import { kvRecords } from '../../registry/records/kv/kv-layout.ts';
+import { kvRecords } from '../../registry/records/kv/kv-records.ts';
 import { ownPrefixes } from '../../registry/records/record-kinds.ts';
 import { subscriptionRecords } from '../../registry/records/reports/proxy-reports.ts';
 import { policyName } from '../../registry/records/routing/routing-keys.ts';

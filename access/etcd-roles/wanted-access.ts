@@ -8,7 +8,7 @@
 
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
 import { PermissionType } from '../../common/wire/api/generated/messages.ts';
-import { authorityRecord, type SharedRights } from '../../registry/records/access/join-records.ts';
+import { authorityRecord, type SharedPermissions } from '../../registry/records/access/join-records.ts';
 import { defaultPrefix, type RecordKind, type Writer } from '../../registry/records/declaration.ts';
 import { instancePrefix } from '../../registry/records/layouts/instance-slot.ts';
 import { nodeKey } from '../../registry/records/layouts/key-layout.ts';
@@ -117,7 +117,7 @@ export function combinedAccess(parts: readonly WantedAccess[]): WantedAccess {
   return { roles: new Map(parts.flatMap(({ roles }) => [...roles])), users: parts.flatMap(({ users }) => users) };
 }
 
-export interface ClientRights extends SharedRights {
+export interface ClientRights extends SharedPermissions {
   /** The hosts without an agent whose services these agents register for clients. */
   readonly external: AgentServices;
   /** The prefixes of other systems' layouts, which are read together with the registry. */

@@ -3,7 +3,7 @@
 // The caller takes the step, reads again, and asks again. Pure; refusals are thrown.
 
 import { type CoreRecord, coreRecords } from '../../registry/records/access/join-records.ts';
-import { withoutPlace } from '../trust/join-records.ts';
+import { withoutMember } from '../trust/join-records.ts';
 import { type CoreRequest, JoinDelayed, JoinRefused } from '../trust/join-routes.ts';
 import { tokenIdOf } from '../trust/join-token.ts';
 import type { Received } from './host-case.ts';
@@ -65,9 +65,9 @@ export function admitCore(facts: CoreCase): CoreStep {
   const isMember = own !== undefined && own.memberId === namesake?.id.toString(16);
   if (isMember && (peerUrls === undefined || (namesake.name === '' && isAt(namesake, peerUrls))))
     return { give: namesake };
-  const isAdmitted = peerUrls !== undefined && (isMember || own?.memberId === withoutPlace || own?.givesWay === true);
+  const isAdmitted = peerUrls !== undefined && (isMember || own?.memberId === withoutMember || own?.givesWay === true);
   const spending = isAdmitted ? {} : spendingOf(facts, own);
-  const record = { key, signer: '', memberId: withoutPlace, wantsVote: true, serial: 0 };
+  const record = { key, signer: '', memberId: withoutMember, wantsVote: true, serial: 0 };
   if (peerUrls === undefined) {
     // A member that was set up by hand, or has lost its keys, keeps its data and its place.
     if (namesake === undefined) {
@@ -87,7 +87,9 @@ export function admitCore(facts: CoreCase): CoreStep {
   if (facts.notLeader !== undefined) throw facts.notLeader;
   const leaving = inTheWay(facts, namesake, peerUrls);
   if (leaving === undefined) {
-    return own?.memberId === withoutPlace ? { add: own } : { writes: { [coreRecords.key(name)]: record, ...spending } };
+    return own?.memberId === withoutMember
+      ? { add: own }
+      : { writes: { [coreRecords.key(name)]: record, ...spending } };
   }
   // First, so that its owner knows later that no operator has removed it.
   const [owner, placed] = [...records.cores].find(([, { memberId }]) => memberId === leaving.id.toString(16)) ?? [];

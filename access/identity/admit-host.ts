@@ -25,7 +25,7 @@ import {
   type ShownToken,
   termsOf,
 } from './host-case.ts';
-import { combined, grantedIn } from './host-rights.ts';
+import { combined, grantedIn } from './host-permissions.ts';
 import { judgeToken, type ValidToken } from './judge-token.ts';
 import type { Change, KnownRecords } from './known-records.ts';
 import { moveHost } from './move-host.ts';

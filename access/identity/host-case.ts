@@ -2,14 +2,14 @@
 
 import type { Permission } from '../../common/wire/api/generated/messages.ts';
 import {
+  type HostPermissions,
   type HostRecord,
-  type HostRights,
   hostRecords,
   removalRecords,
 } from '../../registry/records/access/join-records.ts';
-import type { HolderPlace } from '../../registry/records/leases/lease-record.ts';
+import type { HolderHost } from '../../registry/records/leases/lease-record.ts';
 import { type HostRequest, JoinRefused } from '../trust/join-routes.ts';
-import { rightsOf } from './host-rights.ts';
+import { permissionsOf } from './host-permissions.ts';
 import type { Applicant, ValidToken } from './judge-token.ts';
 import { type Change, claimKey, claimOfKey, foldedName, type KnownRecords } from './known-records.ts';
 
@@ -20,7 +20,7 @@ export interface HostCase {
   /** Those of these names under which a host is registered, whether it has joined or not. */
   readonly live: readonly string[];
   /** The leases of the agents that run under the name that the key has. */
-  readonly agents: readonly HolderPlace[];
+  readonly agents: readonly HolderHost[];
   /** The role of the name that the key has. */
   readonly role: readonly Permission[];
   /** The requested name has a user. */
@@ -89,8 +89,11 @@ export function isRestored({ clusterId, request }: HostCase): boolean {
   return (request.clusterId ?? clusterId) !== clusterId;
 }
 
-export function termsOf({ id, record }: ValidToken): Pick<HostRecord, keyof HostRights | 'tokenId' | 'forgetAfterMs'> {
-  return { ...rightsOf(record), tokenId: id, forgetAfterMs: record.forgetAfterMs };
+export function termsOf({
+  id,
+  record,
+}: ValidToken): Pick<HostRecord, keyof HostPermissions | 'tokenId' | 'forgetAfterMs'> {
+  return { ...permissionsOf(record), tokenId: id, forgetAfterMs: record.forgetAfterMs };
 }
 
 /** Nobody gets a name before what its last owners have left is deleted, however they have spelled it. */

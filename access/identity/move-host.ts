@@ -16,7 +16,7 @@ import {
   refuseLive,
   type ShownToken,
 } from './host-case.ts';
-import { grantedIn, noRights } from './host-rights.ts';
+import { grantedIn, noPermissions } from './host-permissions.ts';
 import { removal } from './removal.ts';
 
 const renameEveryMs = 10_000;
@@ -60,7 +60,7 @@ export function moveHost(facts: HostCase, token: ShownToken, holder: string): Ho
   if (Math.abs(nowMs - (host.renamedMs ?? 0)) < renameEveryMs) throw new JoinDelayed('it was renamed a moment ago');
   const kind = isReturn ? 'copy' : isSameMachine ? 'left' : 'taken';
   const formerNames = withFormerName(host, { name: holder, kind, atMs: nowMs }, node);
-  const rights = { granted: grantedIn(facts.role, holder, host), formerRights: noRights };
+  const rights = { granted: grantedIn(facts.role, holder, host), formerRights: noPermissions };
   const renamed = { ...host, ...rights, formerNames, joinedMs: nowMs, renamedMs: nowMs };
   return {
     writes: { ...removal(records, holder, 'renamed', nowMs), ...claimOf(node, renamed) },

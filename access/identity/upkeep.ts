@@ -23,7 +23,7 @@ import type { Change, KnownRecords } from './known-records.ts';
 import { expiry, removal } from './removal.ts';
 
 /** Running machines get this long for a new CA, and each process has its new files within the shorter time. */
-const patienceMs = 60_000;
+const gracePeriodMs = 60_000;
 const reloadMs = 5_000;
 /** A host makes two requests, each with a TLS handshake. 25 hosts a second take a third of a core. */
 const spreadPerHostMs = 40;
@@ -155,7 +155,7 @@ function* memberSteps({ ageMs, members, records }: UpkeepFacts): Generator<Upkee
     if (members.some(({ id }) => id.toString(16) === memberId)) continue;
     // A node that never had a vote may still ask for a place.
     const key = coreRecords.key(name);
-    if (ageMs(`${key} ${records.revisionOf(key)}`) > (wantsVote || givesWay ? dayMs : patienceMs))
+    if (ageMs(`${key} ${records.revisionOf(key)}`) > (wantsVote || givesWay ? dayMs : gracePeriodMs))
       yield { writes: { [key]: undefined } };
   }
 }
@@ -181,7 +181,7 @@ function mayRetire({ ageMs, isConnected, isLive, members, records }: UpkeepFacts
   // Every majority must have somebody who can pass the key on. A member that was set up by hand could not ask for it.
   if (2 * behind.length >= voters.length || voters.some(({ record }) => record === undefined)) return false;
   if (waitedMs < reloadMs + authority.spreadMs) return false;
-  if (waitedMs > patienceMs + 2 * authority.spreadMs) return true;
+  if (waitedMs > gracePeriodMs + 2 * authority.spreadMs) return true;
   const isAwaited = ([node, host]: [string, HostRecord]): boolean =>
     host.signer !== newest && (host.delegate !== undefined || isLive(node));
   return !behind.some(({ id }) => isConnected(id)) && ![...records.hosts].some(isAwaited);

@@ -18,11 +18,11 @@ import {
 } from '../../registry/records/access/join-records.ts';
 import { endLeases } from '../etcd-roles/change-access.ts';
 import { agentUser } from '../etcd-roles/wanted-access.ts';
-import { guardedIn, servicesIn } from '../identity/host-rights.ts';
+import { guardedIn, servicesIn } from '../identity/host-permissions.ts';
 import type { Change, KnownRecords } from '../identity/known-records.ts';
 import { dependents, hostsCalled, leftBehind, removal, revocation } from '../identity/removal.ts';
 import type { JoinStore } from './join-store.ts';
-import { leavePlaces } from './left-places.ts';
+import { leaveEndpoints } from './left-endpoints.ts';
 
 /** Another writer of the same record has made progress whenever one of them fails. */
 const attemptsMax = 20;
@@ -123,7 +123,7 @@ export async function clearHost(
     await unless(['userNotFound'], () => service.userDelete(m.AuthUserDeleteRequest.create({ name }), call()));
   const guarded = guardedIn(role ?? []).map((each) => each.name);
   const services = [...new Set([...(removed?.services ?? []), ...guarded, ...servicesIn(role ?? [], node)])];
-  if (cause !== 'renamed') await unless(['noSpace'], () => leavePlaces(store, node, guarded));
+  if (cause !== 'renamed') await unless(['noSpace'], () => leaveEndpoints(store, node, guarded));
   if (!(await store.deleteAll(leftBehind(node, services, cause), [isAbsent(hostRecords.key(node))]))) return;
   await endLeases(service, node, call);
   if (cause !== 'renamed') await endSessionsOf(store, node);

@@ -30,8 +30,8 @@ import {
   hostAnswerSchema,
   JoinRefused,
   joinPaths,
-  type RightsAnswer,
-  rightsAnswerSchema,
+  type PermissionsAnswer,
+  permissionsAnswerSchema,
 } from '../trust/join-routes.ts';
 import {
   endpointsOf,
@@ -136,9 +136,9 @@ export class HostIdentity {
     }
   }
 
-  askForRights(services: readonly string[], guarded?: readonly string[]): Promise<RightsAnswer> {
+  askForRights(services: readonly string[], guarded?: readonly string[]): Promise<PermissionsAnswer> {
     return askCluster(
-      this.#question(joinPaths.rights, rightsAnswerSchema, { node: this.self.node, services, guarded }),
+      this.#question(joinPaths.rights, permissionsAnswerSchema, { node: this.self.node, services, guarded }),
       this.#options,
     );
   }

@@ -13,17 +13,17 @@ import type { MaybePromise } from '../../common/wire/api/call.ts';
 import { instancePrefix } from '../../registry/records/layouts/instance-slot.ts';
 import { hasNewToken } from '../identity/host-machine.ts';
 import { allowsService } from '../trust/join-records.ts';
-import type { RightsAnswer } from '../trust/join-routes.ts';
+import type { PermissionsAnswer } from '../trust/join-routes.ts';
 import { HostIdentity, type JoinedHostOptions } from './host-identity.ts';
 import { type FollowedClient, HostUpkeep } from './host-upkeep.ts';
-import { notAllowedText, RightsOnDemand } from './rights-on-demand.ts';
+import { notAllowedText, PermissionsOnDemand } from './permissions-on-demand.ts';
 
 /** A start waits this long for a certificate that is overdue, and then goes on without it. */
-const startPatienceMs = 3_000;
+const startTimeoutMs = 3_000;
 /** A host that stops waits this long to be removed. Otherwise that happens later. */
-const leavePatienceMs = 5_000;
+const leaveTimeoutMs = 5_000;
 /** A registration waits this long to learn whether the cluster would refuse it. */
-const rightsPatienceMs = 2_000;
+const permissionsTimeoutMs = 2_000;
 
 export class JoinedHost implements JoinedAccess {
   /** The process is stopping, and will call `leave`. */
@@ -31,7 +31,7 @@ export class JoinedHost implements JoinedAccess {
   readonly #options: JoinedHostOptions;
   readonly #identity: HostIdentity;
   readonly #upkeep: HostUpkeep;
-  readonly rights: RightsOnDemand;
+  readonly rights: PermissionsOnDemand;
   readonly #refusedServices: ThrottledLog;
   #client: FollowedClient | undefined;
 
@@ -43,7 +43,7 @@ export class JoinedHost implements JoinedAccess {
     const { isEphemeral, isRemoved } = identity.state;
     const mayBeOut =
       !identity.isNew && (isEphemeral === true || isRemoved === true || hasNewToken(identity.state, identity.self));
-    if (upkeep.isDue || mayBeOut) await atMost(options.clock, startPatienceMs, upkeep.renew());
+    if (upkeep.isDue || mayBeOut) await atMost(options.clock, startTimeoutMs, upkeep.renew());
     // Under a name that it cannot get, it could register nothing.
     if (identity.state.node !== options.node && upkeep.refusal !== undefined) {
       upkeep.close();
@@ -57,7 +57,7 @@ export class JoinedHost implements JoinedAccess {
     this.#options = options;
     this.#identity = identity;
     this.#upkeep = upkeep;
-    this.rights = new RightsOnDemand({
+    this.rights = new PermissionsOnDemand({
       ...options,
       ask: (services) => this.#askForRights(services),
       tokenId: () => identity.state.tokenId,
@@ -113,14 +113,14 @@ export class JoinedHost implements JoinedAccess {
   }
 
   /** See `RightsRequest.guarded`. */
-  askForGuardRights(names: readonly string[]): Promise<RightsAnswer> {
+  askForGuardRights(names: readonly string[]): Promise<PermissionsAnswer> {
     return this.#askForRights([], names).catch((error: unknown) => {
       const isOlder = messageOf(error).includes('services: expected a list');
       throw isOlder ? new Error('intentions need core nodes of 0.5.0 or newer; upgrade them first') : error;
     });
   }
 
-  #askForRights(services: readonly string[], guarded?: readonly string[]): Promise<RightsAnswer> {
+  #askForRights(services: readonly string[], guarded?: readonly string[]): Promise<PermissionsAnswer> {
     const obstacle = this.#whyNotConnect();
     return obstacle === undefined
       ? this.#identity.askForRights(services, guarded)
@@ -148,7 +148,7 @@ export class JoinedHost implements JoinedAccess {
       () => log.info('this ephemeral host has left the cluster'),
       (error: unknown) => log.warn('the cluster removes this ephemeral host only later', { reason: messageOf(error) }),
     );
-    await atMost(clock, leavePatienceMs, left);
+    await atMost(clock, leaveTimeoutMs, left);
   }
 
   close(): Promise<void> {
@@ -160,7 +160,7 @@ export class JoinedHost implements JoinedAccess {
   /** An operator may have granted more than the token allows, so only the cluster can tell. */
   async #refusalBeyondToken(service: string): Promise<string | undefined> {
     const { node } = this.#options;
-    const call = outgoingCall({ timeoutMs: rightsPatienceMs });
+    const call = outgoingCall({ timeoutMs: permissionsTimeoutMs });
     // An outage must not fail a registration.
     if (await mayWrite(this.#client!, instancePrefix(service, node), call).catch(() => true)) return undefined;
     this.#refusedServices.warn(notAllowedText, { service, allowed: this.#identity.state.services.join() });

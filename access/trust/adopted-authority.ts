@@ -2,8 +2,7 @@
 
 import type { X509Certificate } from 'node:crypto';
 import { validityOf } from '../../common/tls/validity.ts';
-import type { Extension } from '../../common/x509/certificate-fields.ts';
-import { extensionsOf, hasExplicitCurve, oid } from '../../common/x509/certificate-fields.ts';
+import { type Extension, extensionsOf, hasExplicitCurve, oid } from '../../common/x509/certificate-fields.ts';
 
 const rsaBitsMin = 2048;
 /** Those that every TLS 1.3 peer has (RFC 8446 section 4.2.3). */

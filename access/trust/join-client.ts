@@ -25,7 +25,7 @@ import type { JoinToken } from './join-token.ts';
 /** More would make new certificates seem invalid to somebody. */
 const clockSkewMsMax = 5 * 60_000;
 /** Machines may start in any order. After this time, the service manager starts the next attempt. */
-const patienceMs = 5 * 60_000;
+const joinTimeoutMs = 5 * 60_000;
 
 /**
  * A dead core node is left soon. But if a thousand machines keep giving up on handshakes that a busy
@@ -95,7 +95,7 @@ export async function askUntilDecided<Answer>(
 ): Promise<Answer> {
   const { clock, log, random } = environment;
   const backoff = createBackoff({ minMs: 300, maxMs: 4_000, random });
-  const endMs = clock.monotonicMs() + patienceMs;
+  const endMs = clock.monotonicMs() + joinTimeoutMs;
   let logged = '';
   let silences = 0;
   for (;;) {

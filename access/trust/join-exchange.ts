@@ -5,8 +5,7 @@ import { parseHostPort } from '../../common/config/host-port.ts';
 import { fetchText } from '../../common/http/send-request.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import type { ClientTls } from '../../common/tls/client-tls.ts';
-import { pemTls, publicTls } from '../../common/tls/client-tls.ts';
+import { type ClientTls, pemTls, publicTls } from '../../common/tls/client-tls.ts';
 import { issueCertificate } from '../../common/x509/issue-certificate.ts';
 
 export interface Exchange {

@@ -2,13 +2,13 @@
 // registry/records/access has the records.
 
 import type { Member } from '../../common/wire/api/generated/messages.ts';
-import type { HostRights, TokenRecord } from '../../registry/records/access/join-records.ts';
+import type { HostPermissions, TokenRecord } from '../../registry/records/access/join-records.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { secretDigest } from './join-token.ts';
 import { endpointsOf } from './machine-files.ts';
 
 /** The member id of a core node that has been admitted, and may ask for a place as a learner. */
-export const withoutPlace = '0';
+export const withoutMember = '0';
 
 /** SHA-256 of the secret, in hex. That of a reader is marked, or 0.3.0 would admit hosts with it. */
 export function tokenDigest(secret: string, isReader: boolean | undefined): string {
@@ -35,7 +35,7 @@ export function joinedEndpoints(
 }
 
 /** Readers take names with the same DNS label for one service, so the label decides. */
-export function allowsService({ services }: Pick<HostRights, 'services'>, service: string): boolean {
+export function allowsService({ services }: Pick<HostPermissions, 'services'>, service: string): boolean {
   const label = labelOfService(service);
   return services.some((pattern) => matches(labelPattern(pattern), label));
 }

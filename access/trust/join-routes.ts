@@ -90,20 +90,20 @@ export interface ReaderRequest extends Pick<HostRequest, 'node' | 'secret' | 'us
   readonly keepsFormer?: boolean | undefined;
 }
 
-export interface RightsRequest {
+export interface PermissionsRequest {
   readonly node: string;
   readonly services: readonly string[];
   /** Asks instead for the keys of intentions: the report of the host, and its records under these DNS labels. */
   readonly guarded?: readonly string[];
 }
 
-export const rightsAnswerSchema = v.object({
+export const permissionsAnswerSchema = v.object({
   /** Those that the host's token does not allow. */
   refused: v.array(v.string()),
   /** `HostRights.services`. */
   allowed: v.array(v.string()),
 });
-export type RightsAnswer = field.Value<typeof rightsAnswerSchema>;
+export type PermissionsAnswer = field.Value<typeof permissionsAnswerSchema>;
 
 export interface CoreRequest {
   readonly name: string;

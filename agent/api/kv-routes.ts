@@ -5,10 +5,10 @@ import { type Need, toRead, toWrite } from '../../access/acl/rights.ts';
 import { keyLabel, reads, writes } from '../../access/acl/route-needs.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { cached } from '../../common/runtime/cached.ts';
-import type { Reading } from '../../registry/kv/kv-reads.ts';
+import type { ReadOptions } from '../../registry/kv/kv-reads.ts';
 import type { KvOperation, KvVerb } from '../../registry/kv/run-operations.ts';
 import type { KvEntry } from '../../registry/records/kv/kv-entry.ts';
-import { dataKey } from '../../registry/records/kv/kv-layout.ts';
+import { dataKey } from '../../registry/records/kv/kv-records.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
 import type { KvEntries } from '../kv/kv-store.ts';
 import { Refusal } from '../refusal.ts';
@@ -32,7 +32,7 @@ export function addKvRoutes(router: Routes, { kv, polls, bodies }: KvRoutesOptio
     const { keys, recurse } = context.query;
     const isTree = keys !== undefined || recurse !== undefined;
     if (!isTree) requireKey(key);
-    const read = (reading: Reading): Promise<KvEntries> => {
+    const read = (reading: ReadOptions): Promise<KvEntries> => {
       if (keys !== undefined) return kv.store.names(key, reading);
       return isTree ? kv.store.tree(key, reading) : kv.store.key(key, reading);
     };

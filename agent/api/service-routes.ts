@@ -7,8 +7,7 @@ import { setJsonBody } from '../../common/port/routes/json-answer.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import { Refusal, unknownService } from '../refusal.ts';
-import type { AgentControl, ControlOptions } from '../requests/agent-control.ts';
-import { localState } from '../requests/agent-control.ts';
+import { type AgentControl, type ControlOptions, localState } from '../requests/agent-control.ts';
 import { callerOf } from '../requests/caller.ts';
 import { clientText } from '../requests/client-text.ts';
 import {

@@ -4,13 +4,13 @@ import type { Context } from 'koa';
 import { toRead, toWrite } from '../../access/acl/rights.ts';
 import { reads, writes } from '../../access/acl/route-needs.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
-import type { Reading } from '../../registry/kv/kv-reads.ts';
+import type { ReadOptions } from '../../registry/kv/kv-reads.ts';
 import {
   nodeSessionsPrefix,
   type SessionSettings,
   sessionKey,
   sessionRecords,
-} from '../../registry/records/kv/kv-layout.ts';
+} from '../../registry/records/kv/kv-records.ts';
 import type { Topic } from '../kv/kv-changes.ts';
 import type { NodeStates } from '../kv/remote-sessions.ts';
 import { boundChecks, checkProblem, consulSession, nodeCheck, readSettings, type Session } from '../kv/session.ts';
@@ -41,7 +41,11 @@ export interface SessionRoutesOptions extends KvRoutesOptions {
 export function addSessionRoutes(router: Routes, { kv, polls, bodies, checks }: SessionRoutesOptions): void {
   const { sessions } = kv;
   const waits = new KvWaits(kv, polls);
-  const list = async (context: Context, topic: Topic, read: (reading: Reading) => Promise<Sessions>): Promise<void> => {
+  const list = async (
+    context: Context,
+    topic: Topic,
+    read: (reading: ReadOptions) => Promise<Sessions>,
+  ): Promise<void> => {
     const asked = { ...topic, isFiltered: true, read, ...ofSessions };
     const { ageMs, answer, index } = await askedKv(kv.node, () => waits.answer(context, asked));
     setIndex(context, index, ageMs);

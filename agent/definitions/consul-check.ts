@@ -3,10 +3,11 @@
 // too late.
 
 import { yamlBoolean } from '../../common/files/yaml-tags.ts';
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import { parseDuration } from '../../common/runtime/units.ts';
 import { checkStatuses, nameCharsMax, notesCharsMax } from '../../registry/records/instances/instance.ts';
 import { ConsulFields, saysNothing, type Translation, withoutUndefined } from './consul-fields.ts';
-import { type FieldPath, type FieldReader, isMapping, shown } from './field-reader.ts';
+import { type FieldPath, type FieldReader, shown } from './field-reader.ts';
 import { warnOfCheck } from './idle-fields.ts';
 import { checkRules } from './service-definition.ts';
 

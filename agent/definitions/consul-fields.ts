@@ -2,7 +2,8 @@
 // Like Consul, it ignores case, and reports fields that it does not know. Underscores are ignored
 // too, because files write `service_id` where the API has `ServiceID`.
 
-import { type FieldPath, type FieldReader, isMapping, unquoted } from './field-reader.ts';
+import { isMapping } from '../../common/runtime/parsed-values.ts';
+import { type FieldPath, type FieldReader, unquoted } from './field-reader.ts';
 
 /** A part of a definition in our own format. */
 export interface Translation {

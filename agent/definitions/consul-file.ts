@@ -3,12 +3,13 @@
 // Checks outside of a service belong to the one that `service_id` names, here or in another file,
 // or to the node.
 
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
 import { type TranslatedCheck, translateCheck } from './consul-check.ts';
 import { ConsulFields } from './consul-fields.ts';
 import { type TranslatedService, translateService } from './consul-service.ts';
 import { consulSettingWarning } from './consul-settings.ts';
-import { type FieldPath, type FieldReader, isMapping } from './field-reader.ts';
+import type { FieldPath, FieldReader } from './field-reader.ts';
 import { warnOfSeparateCheck } from './idle-fields.ts';
 import { readNodeCheck } from './read-node-check.ts';
 import { readService } from './read-service.ts';

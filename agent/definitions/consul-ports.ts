@@ -1,9 +1,9 @@
 // Translates `Port` and `Ports` of a service from Consul's format to ours. read-ports.ts validates
 // the result.
 
-import { isWholeIn } from '../../common/runtime/json-in.ts';
+import { isMapping, isWholeIn } from '../../common/runtime/parsed-values.ts';
 import { ConsulFields, isUnused, type Translation, withoutUndefined } from './consul-fields.ts';
-import { type FieldPath, type FieldReader, isMapping } from './field-reader.ts';
+import type { FieldPath, FieldReader } from './field-reader.ts';
 
 /** Our field names and Consul's. */
 const names: Readonly<Record<string, string>> = { name: 'Name', port: 'Port', default: 'Default' };

@@ -1,9 +1,10 @@
 // Reads the body of PUT /v1/agent/service/register. consul-service.ts knows Consul's
 // format; this file decides which checks of the earlier registration stay.
 
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import type { TranslatedCheck } from './consul-check.ts';
 import { translateService } from './consul-service.ts';
-import { FieldReader, isMapping, type Problem } from './field-reader.ts';
+import { FieldReader, type Problem } from './field-reader.ts';
 import { readService } from './read-service.ts';
 import type { DefinitionDefaults, DefinitionFields, ServiceDefinition } from './service-definition.ts';
 

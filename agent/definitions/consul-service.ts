@@ -2,11 +2,12 @@
 // definition files. read-service.ts validates the result. Features that we do not have are refused
 // by name if they are used, because a missing proxy would be noticed too late.
 
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import { parseDuration } from '../../common/runtime/units.ts';
 import { type TranslatedCheck, translateCheck } from './consul-check.ts';
 import { ConsulFields, type Translation, withoutUndefined } from './consul-fields.ts';
 import { translatePorts } from './consul-ports.ts';
-import { type FieldPath, type FieldReader, isMapping, shown } from './field-reader.ts';
+import { type FieldPath, type FieldReader, shown } from './field-reader.ts';
 import { warnOfService } from './idle-fields.ts';
 
 /** Our field names and the path of Consul's. */

@@ -4,6 +4,7 @@
 import { nearestName } from '../../common/config/nearest.ts';
 import { excerpt } from '../../common/config/rejected-values.ts';
 import { yamlBoolean } from '../../common/files/yaml-tags.ts';
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import { formatDuration, parseDuration } from '../../common/runtime/units.ts';
 
 /** Keys and list indexes, starting at the top of the document. */
@@ -240,8 +241,4 @@ export function unquoted(value: unknown): unknown {
   if (typeof value !== 'string') return value;
   if (/^(?:true|false)$/i.test(value)) return value.toLowerCase() === 'true';
   return /^[+-]?\d{1,15}(?:\.\d{1,15})?$/.test(value) ? Number(value) : value;
-}
-
-export function isMapping(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

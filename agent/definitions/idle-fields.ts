@@ -1,9 +1,10 @@
 // Warns of Consul's fields that are accepted and have no effect, in files and in requests alike.
 // Every other field has its effect, or is refused by consul-service.ts and consul-check.ts.
 
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import { parseDuration } from '../../common/runtime/units.ts';
 import { ConsulFields, isUnused, type Translation } from './consul-fields.ts';
-import { type FieldPath, type FieldReader, isMapping } from './field-reader.ts';
+import type { FieldPath, FieldReader } from './field-reader.ts';
 
 /** An object of a file or a request, with its place. */
 export interface PlacedFields {

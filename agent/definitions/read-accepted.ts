@@ -1,9 +1,10 @@
 // Reads a service that the agent has accepted before, perhaps in a newer version. What this version
 // cannot read costs only itself: a check keeps its last status, any other field gets its default.
 
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import { checkStatuses } from '../../registry/records/instances/instance.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
-import { type FieldPath, type FieldReader, isMapping } from './field-reader.ts';
+import type { FieldPath, FieldReader } from './field-reader.ts';
 import { checkDefaults, type ServiceDefinition } from './service-definition.ts';
 
 /** Without these, it is another service. */

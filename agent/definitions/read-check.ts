@@ -1,6 +1,7 @@
 // Reads one entry of `checks:`. A check has exactly one target (`http`, `tcp`, `ttl` …), which
 // determines the other fields that are allowed. read-target.ts reads the target.
 
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import {
   type CheckStatus,
   checkStatuses,
@@ -9,7 +10,7 @@ import {
 } from '../../registry/records/instances/instance.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
 import { checkKeys, checkTargetKeys, httpKeys, probeKeys, tlsKeys } from './definition-keys.ts';
-import { type FieldPath, type FieldReader, isMapping, shown } from './field-reader.ts';
+import { type FieldPath, type FieldReader, shown } from './field-reader.ts';
 import { optional, readTarget } from './read-target.ts';
 import { checkDefaults, checkRules, deregisterAfterMinMs } from './service-definition.ts';
 

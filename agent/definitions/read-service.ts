@@ -3,6 +3,7 @@
 // definition is refused, because an incomplete definition (a missing check or tag) would silently
 // lead to wrong answers.
 
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import { taggedAddressesMax } from '../../registry/records/instances/consul-details.ts';
 import {
   metaKeyCharsMax,
@@ -18,7 +19,7 @@ import { dnsLabel, labelProblem, serviceOctetsMax } from '../../registry/records
 import type { CheckDefinition } from '../checks/check-definition.ts';
 import { ConsulFields } from './consul-fields.ts';
 import { serviceKeys } from './definition-keys.ts';
-import { type FieldPath, type FieldReader, isMapping, shown } from './field-reader.ts';
+import { type FieldPath, type FieldReader, shown } from './field-reader.ts';
 import { readAccepted } from './read-accepted.ts';
 import { type CheckContext, readCheck } from './read-check.ts';
 import { readPorts } from './read-ports.ts';

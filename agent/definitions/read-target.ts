@@ -3,10 +3,11 @@
 
 import { METHODS } from 'node:http';
 import { parseHostPort } from '../../common/config/host-port.ts';
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import { nameCharsMax } from '../../registry/records/instances/instance.ts';
 import type { CheckTarget } from '../checks/check-definition.ts';
 import type { SocketTarget, TlsWishes } from '../checks/probe-socket.ts';
-import { type FieldPath, type FieldReader, isMapping, shown } from './field-reader.ts';
+import { type FieldPath, type FieldReader, shown } from './field-reader.ts';
 import { checkRules, definitionLimits } from './service-definition.ts';
 
 const headerName = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/;

@@ -5,11 +5,11 @@
 // stay in the answers. Reports to TTL checks are still accepted. Clients that register again bring
 // everything back.
 
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { givenNameOf, type Instance, type InstanceCheck } from '../../registry/records/instances/instance.ts';
 import { givenAddressOf } from '../../registry/records/instances/instance-value.ts';
 import { maintenanceType, worstStatus } from '../checks/check-status.ts';
-import { isMapping } from './field-reader.ts';
 import { portsAsFields } from './read-ports.ts';
 import type { DefinitionFields } from './service-definition.ts';
 

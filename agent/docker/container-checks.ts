@@ -22,7 +22,7 @@ export const checkSettings = [
 ] as const;
 
 /** Where clients reach a port. An empty address means that of the host. */
-export interface Place extends HostBinding {
+export interface CheckEndpoint extends HostBinding {
   /** The port is published for IPv6 alone. */
   readonly isIpv6?: true;
 }
@@ -35,7 +35,7 @@ export function flagOf(text = ''): true | undefined {
 type Settings = ReadonlyMap<string, string>;
 
 /** A check in the format of a definition file, without its id; undefined if there is none. */
-export function checkFields(settings: Settings, place: Place): Record<string, unknown> | undefined {
+export function checkFields(settings: Settings, place: CheckEndpoint): Record<string, unknown> | undefined {
   const setting = (name: (typeof checkSettings)[number]): string | undefined => settings.get(name) || undefined;
   const flag = (name: (typeof checkSettings)[number]): true | undefined => flagOf(setting(name));
   const kind = targets.find((target) => setting(`check_${target}`) !== undefined);

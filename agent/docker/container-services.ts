@@ -11,7 +11,7 @@ import type { SourcedService } from '../definitions/definition-files.ts';
 import { type FieldPath, FieldReader, formatProblem } from '../definitions/field-reader.ts';
 import { protocolRule } from '../definitions/read-ports.ts';
 import { readService } from '../definitions/read-service.ts';
-import { checkFields, flagOf, healthCheckFields, idleCheckSettings, type Place } from './container-checks.ts';
+import { type CheckEndpoint, checkFields, flagOf, healthCheckFields, idleCheckSettings } from './container-checks.ts';
 import type { ContainerPort, InspectedContainer } from './inspected-container.ts';
 import { hasPassword, publicTags } from './private-variables.ts';
 import { ownSettings, type ServiceSettings, serviceSettings, splitTags } from './service-settings.ts';
@@ -120,7 +120,7 @@ function placeOf(
   { address, networkMode }: InspectedContainer,
   { bindings, port }: ContainerPort,
   { hostAddress, internal }: ContainerRules,
-): Place | undefined {
+): CheckEndpoint | undefined {
   if (networkMode === 'host') return { address: '', port };
   if (internal) return address === '' ? undefined : { address, port };
   // Docker binds `::` for IPv6 alone, and may choose another port there than for IPv4.
@@ -138,7 +138,7 @@ function placeOf(
 interface PortFacts {
   readonly container: InspectedContainer;
   readonly port: ContainerPort;
-  readonly place: Place;
+  readonly place: CheckEndpoint;
   readonly settings: ServiceSettings;
   readonly service: string;
   readonly node: string;

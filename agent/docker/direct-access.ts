@@ -3,8 +3,8 @@
 // operator's own firewall rules, so the result is a warning and removes no instance. Pure.
 
 import { isIPv6 } from 'node:net';
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import type { SourcedService } from '../definitions/definition-files.ts';
-import { isMapping } from '../definitions/field-reader.ts';
 import type { InspectedContainer } from './inspected-container.ts';
 
 /** How each warning begins. */

@@ -4,11 +4,10 @@
 import { readFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { HttpError } from '../../common/http/http-error.ts';
-import type { HttpResponse } from '../../common/http/send-request.ts';
-import { sendRequest } from '../../common/http/send-request.ts';
+import { type HttpResponse, sendRequest } from '../../common/http/send-request.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { jsonIn } from '../../common/runtime/json-in.ts';
-import { isMapping } from '../definitions/field-reader.ts';
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import type { Engine, EventStream } from './engine.ts';
 
 /** For the headers of a response, and again for its body. */

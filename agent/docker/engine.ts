@@ -1,7 +1,7 @@
 // What the agent needs from a container engine, and what its events mean. engine-socket.ts is the
 // real one.
 
-import { isMapping } from '../definitions/field-reader.ts';
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 
 export interface EventStream {
   close(): void;

@@ -5,7 +5,7 @@
 import * as v from 'valibot';
 import { canonicalAddress, parseNetwork } from '../../common/host/network.ts';
 import * as field from '../../common/records/fields.ts';
-import { isMapping } from '../definitions/field-reader.ts';
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import { isPrivate } from './private-variables.ts';
 
 export const hostBindingSchema = v.object({

@@ -6,7 +6,7 @@
 // Worked example: the key 00000000000000f0 at revision 3 has the id 00000000-0000-00f0-0000-0000000000f3.
 
 import { FilterProblem, LinearPatterns } from '../../common/consul/linear-pattern.ts';
-import { eventRecords, type UserEvent } from '../../registry/records/kv/kv-layout.ts';
+import { eventRecords, type UserEvent } from '../../registry/records/kv/kv-records.ts';
 
 export interface FiredEvent extends UserEvent {
   readonly id: string;

@@ -12,7 +12,7 @@ import { isApiError } from '../../common/wire/api/errors.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get, put, remove } from '../../common/wire/api/txn.ts';
-import { eventRecords, type UserEvent } from '../../registry/records/kv/kv-layout.ts';
+import { eventRecords, type UserEvent } from '../../registry/records/kv/kv-records.ts';
 import { Refusal } from '../refusal.ts';
 import { callerOf } from '../requests/caller.ts';
 import { ChangeQueue } from '../requests/change-queue.ts';

@@ -11,7 +11,7 @@ import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { toldTo, waitUntil } from '../../common/runtime/wait.ts';
 import { EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { eventRecords } from '../../registry/records/kv/kv-layout.ts';
+import { eventRecords } from '../../registry/records/kv/kv-records.ts';
 import { type FiredEvent, isMeantFor, parseEvent, type Recipient } from './event-record.ts';
 
 /** Longer than the longest blocking query. */

@@ -8,7 +8,7 @@ import { defaultDomain, dnsLabel, serviceOctetsMax } from '../../registry/record
 
 const patienceMs = 10_000;
 
-export type Outcome =
+export type Announcement =
   /** `place`: `10.0.0.5:8080`. */
   | { readonly kind: 'resolvable'; readonly place: string }
   /** Will not get better by itself. */
@@ -25,7 +25,7 @@ export interface AnnouncementsOptions {
    * Undefined if this user may have no access to it.
    */
   readonly flags: string | undefined;
-  readonly outcome: () => Outcome;
+  readonly outcome: () => Announcement;
 }
 
 export class Announcements {

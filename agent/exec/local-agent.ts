@@ -4,8 +4,8 @@ import type { EndpointAddress } from '../../common/client/endpoints/endpoint-add
 import { fetchText } from '../../common/http/send-request.ts';
 import { printableLine } from '../../common/printable-text.ts';
 import { jsonIn } from '../../common/runtime/json-in.ts';
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import type { ClientTls } from '../../common/tls/client-tls.ts';
-import { isMapping } from '../definitions/field-reader.ts';
 import { type AgentFacts, type RunAnswer, type RunReport, runPath } from '../sources/run-messages.ts';
 
 const timeoutMs = 2_000;

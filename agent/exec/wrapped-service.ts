@@ -14,7 +14,7 @@ import type { ServiceDefinition } from '../definitions/service-definition.ts';
 import type { LocalService } from '../state/local-service.ts';
 import { ServiceTable } from '../state/service-table.ts';
 import { noRegistrationStore } from '../store/registration-store.ts';
-import { Announcements, type Outcome } from './announcements.ts';
+import { type Announcement, Announcements } from './announcements.ts';
 import { choosePort, type PortChoice, reachability } from './choose-port.ts';
 import type { ListeningSocket } from './listening-sockets.ts';
 import type { Publication, PublicationParts } from './publication.ts';
@@ -180,7 +180,7 @@ export class WrappedService {
     this.#announcements.look();
   }
 
-  #outcome(): Outcome {
+  #outcome(): Announcement {
     const { hostAddress } = this.#options;
     const { standing } = this.#publication;
     if (standing.kind === 'refused') return { kind: 'mistake', problem: standing.problem };

@@ -44,14 +44,18 @@ export function hasAgent({ node }: ExternalNode): boolean {
   return node !== undefined && node.external === undefined;
 }
 
-export type Registered =
+export type RegistrationResult =
   /** `ignored`: the fields of the request that have no effect on a node with an agent. */
   | { readonly after: ExternalNode; readonly ignored: readonly string[] }
   /** `isOfAgent`: only the agent of the node can make this change. */
   | { readonly problem: string; readonly isOfAgent?: true };
 
 /** Returns a problem if the registration refers to something that does not exist. */
-export function withRegistration(before: ExternalNode, change: ExternalRegistration, wallMs: number): Registered {
+export function withRegistration(
+  before: ExternalNode,
+  change: ExternalRegistration,
+  wallMs: number,
+): RegistrationResult {
   if (hasAgent(before)) return withTags(before, change);
   const node = (change.keepsNode ? before.node : undefined) ?? change.node;
   if (node === undefined) return { problem: `Node: there is no node ${JSON.stringify(change.name)}` };
@@ -73,7 +77,10 @@ export function withRegistration(before: ExternalNode, change: ExternalRegistrat
 }
 
 /** The one change that an agent accepts from others: the tags of a service with `EnableTagOverride`. */
-function withTags(before: ExternalNode, { checks, keepsNode, node, service }: ExternalRegistration): Registered {
+function withTags(
+  before: ExternalNode,
+  { checks, keepsNode, node, service }: ExternalRegistration,
+): RegistrationResult {
   const own = service && before.instances.get(service.id);
   const refusal = `Node: ${before.node?.name} has an agent, which registers its services`;
   if (service === undefined || own === undefined) return { problem: refusal, isOfAgent: true };

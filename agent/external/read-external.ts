@@ -1,5 +1,6 @@
 // Reads the bodies of PUT /v1/catalog/register and /v1/catalog/deregister.
 
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import { consulDetails } from '../../registry/records/instances/consul-details.ts';
 import {
   checkOutputCharsMax,
@@ -17,7 +18,7 @@ import type { Node, ExternalNode as NodeDetails } from '../../registry/records/n
 import { knownStatus } from '../definitions/consul-check.ts';
 import { ConsulFields, isUnused, saysNothing } from '../definitions/consul-fields.ts';
 import { localityIn, translateService } from '../definitions/consul-service.ts';
-import { type FieldPath, type FieldReader, isMapping, shown } from '../definitions/field-reader.ts';
+import { type FieldPath, type FieldReader, shown } from '../definitions/field-reader.ts';
 import { warnOf, warnOfLocality } from '../definitions/idle-fields.ts';
 import { readLocality, readMeta, readService } from '../definitions/read-service.ts';
 import { definitionLimits } from '../definitions/service-definition.ts';

@@ -4,7 +4,7 @@
 
 import { retryOnConflict } from '../../common/client/conflicts.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
-import type { Reading } from '../../registry/kv/kv-reads.ts';
+import type { ReadOptions } from '../../registry/kv/kv-reads.ts';
 import type { KvOperation, KvOutcome, KvResult } from '../../registry/kv/run-operations.ts';
 import { noteOperation, withOptionalNote } from '../../registry/records/journal/change-note.ts';
 import type { KvStore } from '../kv/kv-store.ts';
@@ -68,7 +68,7 @@ export class Transactions {
   }
 
   /** Rejects with a Refusal, or with an error of the store or the cluster. */
-  async run(operations: readonly TxnOperation[], client: TxnClient, reading: Reading = {}): Promise<TxnOutcome> {
+  async run(operations: readonly TxnOperation[], client: TxnClient, reading: ReadOptions = {}): Promise<TxnOutcome> {
     const positions = [...operations.keys()].filter((position) => !('kind' in operations[position]!));
     const keys = positions.map((position) => operations[position] as KvOperation);
     if (keys.length === operations.length) return this.#options.store.run(keys, reading);

@@ -7,7 +7,7 @@ import { otherScope } from '../../common/consul/json-fields.ts';
 import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { parseExactJson } from '../../common/wire/api/json-scanner.ts';
-import type { Reading } from '../../registry/kv/kv-reads.ts';
+import type { ReadOptions } from '../../registry/kv/kv-reads.ts';
 import { isReadOperation, type KvOperation, kvVerbs } from '../../registry/kv/run-operations.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
@@ -64,7 +64,7 @@ export function addTxnRoutes(router: Routes, { transactions, kv, registry, bodie
       answerErrors(context, errors);
       return;
     }
-    const run = (reading: Reading): Promise<TxnOutcome> =>
+    const run = (reading: ReadOptions): Promise<TxnOutcome> =>
       transactions.run(operations, { by: clientText(context), caller }, reading);
     const { failures, results } = await askedKv(kv.node, async () => {
       if (!onlyReads) return run({ signal: clientSignal(context) });
@@ -73,7 +73,7 @@ export function addTxnRoutes(router: Routes, { transactions, kv, registry, bodie
       const ofCatalog = new ReadAge({ bases: () => bases, prepare: async () => {} });
       if (bases.length > 0) await registry.current();
       await ofCatalog.limit(query);
-      const dated = async (reading: Reading): Promise<TxnOutcome & { readonly revision: number }> => {
+      const dated = async (reading: ReadOptions): Promise<TxnOutcome & { readonly revision: number }> => {
         const outcome = await run(reading);
         return { ...outcome, revision: outcome.readAt || Number.POSITIVE_INFINITY };
       };

@@ -5,7 +5,7 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { readKeys } from '../../registry/kv/kv-reads.ts';
-import { sessionKey } from '../../registry/records/kv/kv-layout.ts';
+import { sessionKey } from '../../registry/records/kv/kv-records.ts';
 import { EndedLocks } from './ended-locks.ts';
 import { KvChanges } from './kv-changes.ts';
 import { KvStore } from './kv-store.ts';

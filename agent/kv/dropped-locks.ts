@@ -8,7 +8,7 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isUnchanged, put } from '../../common/wire/api/txn.ts';
 import { readKeys, readTree, repeatableCall } from '../../registry/kv/kv-reads.ts';
 import { type KvEntry, storedValue } from '../../registry/records/kv/kv-entry.ts';
-import { dataKey, keyBytes, lockRecords, sessionKey } from '../../registry/records/kv/kv-layout.ts';
+import { dataKey, keyBytes, lockRecords, sessionKey } from '../../registry/records/kv/kv-records.ts';
 import { holderOf, readSession } from './session.ts';
 
 /** Resolves with whether any of the entries had lost its lock, and must be read again. */

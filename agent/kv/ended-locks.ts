@@ -12,7 +12,7 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
 import { entryOf, readKeys, repeatableCall } from '../../registry/kv/kv-reads.ts';
 import { type LockHolder, storedValue } from '../../registry/records/kv/kv-entry.ts';
-import { dataKey, delayKey, keyBytes, sessionKey } from '../../registry/records/kv/kv-layout.ts';
+import { dataKey, delayKey, keyBytes, sessionKey } from '../../registry/records/kv/kv-records.ts';
 import { grantLease, revokeLease } from './lease-calls.ts';
 
 /** Other clients may write the key at the same time. */

@@ -13,7 +13,7 @@ import type { Event, ResponseHeader } from '../../common/wire/api/generated/mess
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { kvPrefix } from '../../registry/records/declaration.ts';
 import { readStoredValue } from '../../registry/records/kv/kv-entry.ts';
-import { kvRecords, lockedKey, lockRecords, sessionKey, sessionRecords } from '../../registry/records/kv/kv-layout.ts';
+import { kvRecords, lockedKey, lockRecords, sessionKey, sessionRecords } from '../../registry/records/kv/kv-records.ts';
 import { RecentDeletions } from './recent-deletions.ts';
 import { StorePulse } from './store-pulse.ts';
 

@@ -15,7 +15,7 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { noParts, remove } from '../../common/wire/api/txn.ts';
 import { type Change, changeRequest, partsMax, stateAtWrite } from '../../registry/kv/change-request.ts';
 import { type ChangeBasis, KeepingWrites } from '../../registry/kv/keeping-writes.ts';
-import { entryOf, type Reading, type Rows, readKeys, readTree } from '../../registry/kv/kv-reads.ts';
+import { entryOf, type ReadOptions, type Rows, readKeys, readTree } from '../../registry/kv/kv-reads.ts';
 import {
   isReadOperation,
   isTree,
@@ -26,7 +26,7 @@ import {
   runOperations,
 } from '../../registry/kv/run-operations.ts';
 import type { KvEntry, LockHolder } from '../../registry/records/kv/kv-entry.ts';
-import { dataKey, delayKey, keyBytes, sessionKey } from '../../registry/records/kv/kv-layout.ts';
+import { dataKey, delayKey, keyBytes, sessionKey } from '../../registry/records/kv/kv-records.ts';
 import { restoreDroppedLocks } from './dropped-locks.ts';
 import type { EndedLocks } from './ended-locks.ts';
 import type { RecentDeletions } from './recent-deletions.ts';
@@ -90,19 +90,19 @@ export class KvStore {
   }
 
   /** By default, with every write that was acknowledged before. Keys are in latin1. */
-  key(key: string, reading: Reading = {}): Promise<KvEntries> {
-    const read = (shared: Reading): Promise<Rows> => readKeys(this.#options.service, [dataKey(key)], shared);
+  key(key: string, reading: ReadOptions = {}): Promise<KvEntries> {
+    const read = (shared: ReadOptions): Promise<Rows> => readKeys(this.#options.service, [dataKey(key)], shared);
     return this.#shared(`key ${key}`, reading, (shared) => this.#settled(read, shared));
   }
 
   /** Ordered by key. Rejects with a TreeTooLargeError. */
-  tree(prefix: string, reading: Reading = {}): Promise<KvEntries> {
-    const read = (shared: Reading): Promise<Rows> => readTree(this.#options.service, dataKey(prefix), shared);
+  tree(prefix: string, reading: ReadOptions = {}): Promise<KvEntries> {
+    const read = (shared: ReadOptions): Promise<Rows> => readTree(this.#options.service, dataKey(prefix), shared);
     return this.#shared(`tree ${prefix}`, reading, (shared) => this.#settled(read, shared));
   }
 
   /** Like `tree`, without values, flags and locks. */
-  names(prefix: string, reading: Reading = {}): Promise<KvEntries> {
+  names(prefix: string, reading: ReadOptions = {}): Promise<KvEntries> {
     return this.#shared(`names ${prefix}`, reading, async (shared) => {
       const { rows, revision } = await readTree(this.#options.service, dataKey(prefix), { ...shared, keysOnly: true });
       return { entries: rows.map(entryOf), revision };
@@ -113,7 +113,7 @@ export class KvStore {
    * Rejects with a KvLimitError, or with the error of the cluster if nobody knows the outcome. Only
    * operations that change nothing may read stale data.
    */
-  async run(operations: readonly KvOperation[], reading: Reading = {}): Promise<KvOutcome> {
+  async run(operations: readonly KvOperation[], reading: ReadOptions = {}): Promise<KvOutcome> {
     const [only] = operations;
     if (operations.length === 1 && only?.verb === 'delete-tree') return this.#deleteTree(only.key);
     // A client need not wait for the answer to a change, so only the retries end with it.
@@ -124,7 +124,7 @@ export class KvStore {
     return outcome ?? this.#turns.run(keys, () => this.#retry(operations, reading));
   }
 
-  #retry(operations: readonly KvOperation[], reading: Reading): Promise<KvOutcome> {
+  #retry(operations: readonly KvOperation[], reading: ReadOptions): Promise<KvOutcome> {
     const { clock, random } = this.#options;
     // Agents that wait for each other must not meet again.
     const pause = (attempt: number) => sleep(clock, random.next() * Math.min(attempt, pauseMsMax));
@@ -142,7 +142,7 @@ export class KvStore {
   async attempt(
     operations: readonly KvOperation[],
     more = noParts,
-    reading: Reading = {},
+    reading: ReadOptions = {},
     { isContended = false }: { readonly isContended?: boolean } = {},
   ): Promise<KvOutcome | undefined> {
     const state = await this.#read(operations, reading);
@@ -168,7 +168,7 @@ export class KvStore {
     return { results: [], failures: [], changes: new Map() };
   }
 
-  async #read(operations: readonly KvOperation[], reading: Reading): Promise<ReadState> {
+  async #read(operations: readonly KvOperation[], reading: ReadOptions): Promise<ReadState> {
     const { service } = this.#options;
     const named = new Set(operations.filter(({ verb }) => !isTree(verb)).map(({ key }) => key));
     const locking = operations.filter(({ verb, session }) => verb === 'lock' && session !== '');
@@ -237,7 +237,7 @@ export class KvStore {
   }
 
   /** Reads until no key is locked by a session that has ended. */
-  async #settled(read: (reading: Reading) => Promise<Rows>, reading: Reading): Promise<KvEntries> {
+  async #settled(read: (reading: ReadOptions) => Promise<Rows>, reading: ReadOptions): Promise<KvEntries> {
     for (let reads = 0; reads < readsMax; reads++) {
       const { rows, revision } = await read(reading);
       const settled = await this.#withoutEnded(rows.map(entryOf), reading);
@@ -252,7 +252,7 @@ export class KvStore {
    */
   async #withoutEnded(
     entries: readonly KvEntry[],
-    reading: Reading,
+    reading: ReadOptions,
     operations: readonly KvOperation[] = [],
   ): Promise<Omit<KvEntries, 'revision'> | undefined> {
     const { endedLocks, onSession, service } = this.#options;
@@ -282,8 +282,8 @@ export class KvStore {
 
   async #shared(
     subject: string,
-    { isStale = false, signal }: Reading,
-    read: (reading: Reading) => Promise<KvEntries>,
+    { isStale = false, signal }: ReadOptions,
+    read: (reading: ReadOptions) => Promise<KvEntries>,
   ): Promise<KvEntries> {
     signal?.throwIfAborted();
     const name = `${isStale} ${subject}`;

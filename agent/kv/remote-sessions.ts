@@ -7,7 +7,7 @@ import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { CheckStatus } from '../../registry/records/instances/instance.ts';
 import type { LockHolder } from '../../registry/records/kv/kv-entry.ts';
-import { sessionKey } from '../../registry/records/kv/kv-layout.ts';
+import { sessionKey } from '../../registry/records/kv/kv-records.ts';
 import type { KvChanges } from './kv-changes.ts';
 import { checkProblem, endsWithFailedNodeMs, hostSilenceMs, type Session } from './session.ts';
 import type { SessionStore } from './session-store.ts';

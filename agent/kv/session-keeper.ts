@@ -16,7 +16,7 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isEndless, moveSessionsOf } from '../../registry/kv/node-sessions.ts';
 import { renewLeases } from '../../registry/publish/renew-leases.ts';
 import type { CheckStatus } from '../../registry/records/instances/instance.ts';
-import { nodeSessionsPrefix } from '../../registry/records/kv/kv-layout.ts';
+import { nodeSessionsPrefix } from '../../registry/records/kv/kv-records.ts';
 import { agentSessionTtlMs, boundChecks, isKeptByAgent, readSession, type Session } from './session.ts';
 import { sessionsInUse } from './session-limit.ts';
 import type { SessionStore } from './session-store.ts';

@@ -7,7 +7,7 @@ import { shownName } from '../../common/runtime/limits/holder-names.ts';
 import type { Limit } from '../../common/runtime/limits/limit-list.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { countTree, readTree } from '../../registry/kv/kv-reads.ts';
-import { nodeSessionsPrefix, type SessionSettings } from '../../registry/records/kv/kv-layout.ts';
+import { nodeSessionsPrefix, type SessionSettings } from '../../registry/records/kv/kv-records.ts';
 import { readSession } from './session.ts';
 
 /** A client that never ends its sessions must not fill the cluster. */

@@ -10,7 +10,7 @@ import { newUuid } from '../../common/runtime/uuid.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { put } from '../../common/wire/api/txn.ts';
-import { type Reading, type Rows, readKeys, readTree, repeatableCall } from '../../registry/kv/kv-reads.ts';
+import { type ReadOptions, type Rows, readKeys, readTree, repeatableCall } from '../../registry/kv/kv-reads.ts';
 import {
   keyBytes,
   nodeSessionsPrefix,
@@ -18,7 +18,7 @@ import {
   sessionKey,
   sessionLocksPrefix,
   sessionRecords,
-} from '../../registry/records/kv/kv-layout.ts';
+} from '../../registry/records/kv/kv-records.ts';
 import type { EndedLocks } from './ended-locks.ts';
 import { grantLease, renewLease, revokeLease } from './lease-calls.ts';
 import { isKeptByAgent, leaseTtlMs, readSession, type Session } from './session.ts';
@@ -78,15 +78,15 @@ export class SessionStore {
     return id;
   }
 
-  async get(id: string, reading?: Reading): Promise<Sessions> {
+  async get(id: string, reading?: ReadOptions): Promise<Sessions> {
     return this.#found(await readKeys(this.#options.service, [sessionKey(bytesOf(id))], reading));
   }
 
-  async all(reading?: Reading): Promise<Sessions> {
+  async all(reading?: ReadOptions): Promise<Sessions> {
     return this.#found(await readTree(this.#options.service, sessionRecords.prefix, reading));
   }
 
-  async ofNode(node: string, reading?: Reading): Promise<Sessions> {
+  async ofNode(node: string, reading?: ReadOptions): Promise<Sessions> {
     return this.#found(await readTree(this.#options.service, nodeSessionsPrefix(node), reading));
   }
 

@@ -6,7 +6,7 @@ import type { StoredRow } from '../../registry/kv/kv-reads.ts';
 import { agentSessionTtlMs, endlessTtlMs } from '../../registry/kv/node-sessions.ts';
 import type { CheckStatus } from '../../registry/records/instances/instance.ts';
 import type { LockHolder } from '../../registry/records/kv/kv-entry.ts';
-import { type SessionSettings, sessionRecords } from '../../registry/records/kv/kv-layout.ts';
+import { type SessionSettings, sessionRecords } from '../../registry/records/kv/kv-records.ts';
 
 export { agentSessionTtlMs };
 

@@ -5,7 +5,7 @@
 import type { Clock } from '../../common/runtime/clock.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import { ApiError } from '../../common/wire/api/status.ts';
-import type { Reading } from '../../registry/kv/kv-reads.ts';
+import type { ReadOptions } from '../../registry/kv/kv-reads.ts';
 import type { StoreContact } from './store-contact.ts';
 
 /** How long the read that needs a majority has before the other one starts as well. */
@@ -34,10 +34,10 @@ export class StaleReads {
 
   /** `revision` is the one at which the answer was read. */
   async read<T extends { readonly revision: number }>(
-    read: (reading: Reading) => Promise<T>,
+    read: (reading: ReadOptions) => Promise<T>,
     { ageMsMax, signal }: AcceptedAge,
   ): Promise<Aged<T>> {
-    const current = async (reading: Reading): Promise<Aged<T>> => ({ answer: await read(reading), ageMs: 0 });
+    const current = async (reading: ReadOptions): Promise<Aged<T>> => ({ answer: await read(reading), ageMs: 0 });
     if (ageMsMax === 0 || this.#contact.ageOf(Number.POSITIVE_INFINITY) > ageMsMax) return current({ signal });
     signal.throwIfAborted();
     const both = new AbortController();

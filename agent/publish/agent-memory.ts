@@ -14,13 +14,13 @@ import { withinBytes } from '../store/unsaved-changes.ts';
 
 const callTimeoutMs = 3_000;
 /** How long a client waits until the cluster knows what the disk does not. */
-const patienceMs = 1_000;
+const waitMsMax = 1_000;
 /** etcd refuses requests of more than 1.5 MiB. */
 const unsavedBytesMax = 1024 * 1024;
 /** There may be another lease, and a restored snapshot or a namesake may have changed the key. */
 const rewriteMs = 15_000;
 
-export interface AgentFacts {
+export interface RememberedFacts {
   readonly unsaved?: UnsavedChanges | undefined;
   /** The lease of the agent, which a journal on the same disk does not have. */
   readonly leaseId?: bigint | undefined;
@@ -37,7 +37,7 @@ export class AgentMemory {
   readonly #options: AgentMemoryOptions;
   readonly #key: Buffer;
   /** Undefined until `begin`. */
-  #collect: (() => AgentFacts) | undefined;
+  #collect: (() => RememberedFacts) | undefined;
   /** The text in the registry, empty if there is none. */
   #stored = '';
   /** When it is written again, on the monotonic clock. */
@@ -57,7 +57,7 @@ export class AgentMemory {
   }
 
   /** What the last agent of this node wrote. Rejects if the cluster does not answer. */
-  async read(): Promise<AgentFacts> {
+  async read(): Promise<RememberedFacts> {
     const { node, service } = this.#options;
     const stored = await agentMemoryRecords.get(storeWithin(service, callTimeoutMs), node);
     this.#stored = stored?.value.toString() ?? '';
@@ -66,14 +66,14 @@ export class AgentMemory {
   }
 
   /** From now on, keeps the result of `collect`. */
-  begin(collect: () => AgentFacts): void {
+  begin(collect: () => RememberedFacts): void {
     this.#collect = collect;
     void this.changed();
   }
 
   /** The result of `collect` has changed. Resolves when the cluster has it, or after a moment. */
   async changed(): Promise<void> {
-    if (this.#collect !== undefined) await atMost(this.#options.clock, patienceMs, this.#task.runNow());
+    if (this.#collect !== undefined) await atMost(this.#options.clock, waitMsMax, this.#task.runNow());
   }
 
   close(): void {

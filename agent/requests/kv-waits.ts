@@ -3,7 +3,7 @@
 
 import type { Context } from 'koa';
 import { withDeadline } from '../../common/runtime/at-most.ts';
-import type { Reading } from '../../registry/kv/kv-reads.ts';
+import type { ReadOptions } from '../../registry/kv/kv-reads.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
 import type { Topic } from '../kv/kv-changes.ts';
 import type { KvEntries } from '../kv/kv-store.ts';
@@ -27,7 +27,7 @@ export interface Indexed<T> extends Aged<T> {
 export interface KvRead<T> extends Topic {
   /** ACLs may leave parts out, so the answer changes with the caller's rights. */
   readonly isFiltered: boolean;
-  read(reading: Reading): Promise<T>;
+  read(reading: ReadOptions): Promise<T>;
   /** The revisions at which the parts of the answer were written. */
   modified(answer: T): readonly number[];
   /** Whether the answer shows a lock or a session. */

@@ -3,7 +3,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import { isOwnUserAgent } from '../../common/http/own-user-agent.ts';
-import type { Identity } from '../../registry/records/reports/usage-record.ts';
+import type { KnownCaller } from '../../registry/records/reports/usage-record.ts';
 import type { Program } from '../../registry/usage/api-programs.ts';
 import type { Asked } from '../../registry/usage/demands.ts';
 import type { HostUsage } from '../../registry/usage/host-usage.ts';
@@ -64,7 +64,7 @@ export class ReadUses {
   }
 
   /** The default token of the host is that of all its clients. */
-  #identityOf(request: CountedRequest): Identity | undefined {
+  #identityOf(request: CountedRequest): KnownCaller | undefined {
     if (!this.#access.hasAcls || tokenIn(request.headers) === undefined) return undefined;
     const [only, ...more] = this.#access.callerOf(request, '').holder?.token.serviceIdentities ?? [];
     return only === undefined || more.length > 0 ? undefined : { service: only.name, evidence: 'token' };

@@ -4,11 +4,12 @@
 
 import type { JoinedAccess } from '../../access/join/joined-host.ts';
 import type { Logger } from '../../common/log.ts';
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import type { CheckStatus } from '../../registry/records/instances/instance.ts';
 import type { ChangeNote } from '../../registry/records/journal/change-note.ts';
 import { dnsLabel, serviceOctetsMax } from '../../registry/records/names/dns-label.ts';
 import { type ConsulRegistration, readConsulRegistration } from '../definitions/consul-registration.ts';
-import { formatProblem, isMapping, type Problem } from '../definitions/field-reader.ts';
+import { formatProblem, type Problem } from '../definitions/field-reader.ts';
 import { IgnoredFields } from '../definitions/ignored-fields.ts';
 import { withoutRecoveredCheck } from '../definitions/recovered-fields.ts';
 import { readRegisteredCheck } from '../definitions/registered-check.ts';

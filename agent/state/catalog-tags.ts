@@ -4,10 +4,10 @@
 // Worked example: a file has the tag `replica`, and a failover script sets `primary`. That stays
 // when the file is read again, and ends when somebody writes `standby` into the file.
 
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
 import { nameMark } from '../../registry/records/names/dns-label.ts';
 import type { SourcedService } from '../definitions/definition-files.ts';
-import { isMapping } from '../definitions/field-reader.ts';
 import type { ServiceDefinition } from '../definitions/service-definition.ts';
 
 export interface CatalogTags {

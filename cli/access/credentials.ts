@@ -8,7 +8,7 @@ import { stillInUse } from '../../access/identity/hand-made.ts';
 import { KnownRecords } from '../../access/identity/known-records.ts';
 import { tokenState } from '../../access/trust/join-records.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
-import { type HostRights, handMadeRecord } from '../../registry/records/access/join-records.ts';
+import { type HostPermissions, handMadeRecord } from '../../registry/records/access/join-records.ts';
 import { joinPrefix } from '../../registry/records/declaration.ts';
 import { isSyncNode } from '../../registry/records/names/node-name.ts';
 import { changeAcls, readTable } from '../acl/cluster-acls.ts';
@@ -118,7 +118,7 @@ async function ofMachines(session: Session, records: KnownRecords, name: string 
   return found;
 }
 
-function rightsText(rights: HostRights): string[] {
+function rightsText(rights: HostPermissions): string[] {
   const shared = (['kv', 'acl', 'queries'] as const).filter((right) => rights[right]);
   return [...rights.services.map((service) => `service:${service}`), ...shared];
 }

@@ -27,7 +27,7 @@ import { readDivided } from '../rules/split-guard.ts';
 import type { Session } from '../session.ts';
 import { readFailoverCheck } from '../sites/policy-options.ts';
 import { changeOf, losesSplit, placeIn, type ServicePlan } from './plan.ts';
-import { type Place, rivalTags } from './settings.ts';
+import { type FilePosition, rivalTags } from './settings.ts';
 
 /** `refusal`: an error that --force turns into a warning. */
 export type Objection = Omit<FileFinding, 'severity'> & { readonly severity: FileFinding['severity'] | 'refusal' };
@@ -226,6 +226,6 @@ async function checkRevocations(session: Session, plans: readonly ServicePlan[])
   });
 }
 
-export function at(place: Place, severity: Objection['severity'], messages: readonly string[]): Objection[] {
+export function at(place: FilePosition, severity: Objection['severity'], messages: readonly string[]): Objection[] {
   return messages.map((message) => ({ ...place, severity, message }));
 }

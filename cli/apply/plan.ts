@@ -7,7 +7,7 @@ import { policyDefaults } from '../../registry/records/routing/service-policy.ts
 import { rulesChangeText } from '../../registry/records/routing/service-rules.ts';
 import { settingFields } from '../../registry/records/routing/traffic-settings.ts';
 import {
-  type Place,
+  type FilePosition,
   policyFields,
   type SectionName,
   type ServiceRecords,
@@ -77,7 +77,7 @@ export function changeOf({ changes }: ServicePlan, kind: SettingKind): RecordCha
 }
 
 /** A section that no file has is one that is pruned. */
-export function placeIn({ service, wanted }: ServicePlan, ...sections: readonly SectionName[]): Place {
+export function placeIn({ service, wanted }: ServicePlan, ...sections: readonly SectionName[]): FilePosition {
   const place = sections.map((section) => wanted.places[section]).find(Boolean);
   return place ?? { file: '--prune', line: null, field: `services.${service}.${sections[0]}` };
 }

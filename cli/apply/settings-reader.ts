@@ -23,8 +23,8 @@ import { ExitError, failure } from '../exit-error.ts';
 import { entryOf } from '../intentions/input-checks.ts';
 import { type PolicyValues, policyOf, policyOptions } from '../sites/policy-options.ts';
 import {
+  type FilePosition,
   inUsualOrder,
-  type Place,
   policyFields,
   type SectionName,
   sectionNames,
@@ -48,10 +48,14 @@ const settingOfName = new Map(settingFields.map((field) => [trafficSettings[fiel
 /** A part of a file. */
 class Part {
   readonly tree: Tree;
-  readonly place: Place;
-  readonly #report: (place: Place, message: string) => void;
+  readonly place: FilePosition;
+  readonly #report: (place: FilePosition, message: string) => void;
 
-  constructor(tree: Tree, { field, file }: Omit<Place, 'line'>, report: (place: Place, message: string) => void) {
+  constructor(
+    tree: Tree,
+    { field, file }: Omit<FilePosition, 'line'>,
+    report: (place: FilePosition, message: string) => void,
+  ) {
     this.tree = tree;
     this.place = { file, line: tree.line, field };
     this.#report = report;
@@ -111,7 +115,7 @@ export function readSettings(files: readonly SettingsFile[]): Settings {
     }
     const { documents, file, invisible } = source;
     const before = findings.length;
-    const report = (place: Place, text: string): void => {
+    const report = (place: FilePosition, text: string): void => {
       const message = withNote(text, invisible.get(place.line ?? 0));
       if (findings.length < Math.min(before + findingsMax.file, findingsMax.all))
         findings.push({ ...place, severity: 'error', message });

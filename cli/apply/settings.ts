@@ -22,7 +22,7 @@ export type SectionName = (typeof sectionNames)[number];
 /** For all files of a run together, so that it fits into 768 MiB of memory. */
 export const settingsLimits = { services: 10_000, files: 10_000, bytes: 8 * 2 ** 20, parts: 1e6, lexemes: 1.5e6 };
 
-export type Place = Pick<FileFinding, 'field' | 'file' | 'line'>;
+export type FilePosition = Pick<FileFinding, 'field' | 'file' | 'line'>;
 
 /** What the files say about one service. */
 export interface WantedService {
@@ -32,7 +32,7 @@ export interface WantedService {
   isSplitOrdered?: boolean;
   policy?: ServicePolicy;
   intention?: Omit<Intention, 'mode'> & { readonly mode: Intention['mode'] | undefined; readonly lacksAllow?: true };
-  readonly places: Partial<Record<SectionName, Place>>;
+  readonly places: Partial<Record<SectionName, FilePosition>>;
 }
 
 /** The records of one service. */

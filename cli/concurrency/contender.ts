@@ -43,7 +43,7 @@ export function firstCreated(prefix: Buffer): RangeRequest {
   });
 }
 
-export interface Entry {
+export interface Candidacy {
   readonly key: Buffer;
   readonly value: Buffer;
   readonly lease: bigint;
@@ -53,7 +53,7 @@ export interface Entry {
  * Puts the contender's key if it does not exist, and reads it otherwise. `also` is executed in both
  * cases.
  */
-export async function enter(session: Session, entry: Entry, also: readonly RequestOp[]): Promise<TxnResponse> {
+export async function enter(session: Session, entry: Candidacy, also: readonly RequestOp[]): Promise<TxnResponse> {
   const request = TxnRequest.create({
     compare: [createdAt(entry.key, 0)],
     success: [putWith(entry), ...also],

@@ -7,7 +7,7 @@ import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { isOlder, put } from '../../common/wire/api/txn.ts';
 import { treeOctetsMax } from '../../registry/kv/kv-reads.ts';
 import { copiedQueries } from '../../registry/queries/consul-queries.ts';
-import { dataKey } from '../../registry/records/kv/kv-layout.ts';
+import { dataKey } from '../../registry/records/kv/kv-records.ts';
 import { quoted } from '../../registry/records/names/dns-label.ts';
 import { askCluster } from '../cluster-call.ts';
 import { orExit } from '../exit-error.ts';
@@ -19,7 +19,7 @@ import { changedBetween, isUntouched, type KeyChange, keyChanges, riskyChanges, 
 import { type Bridge, defineMode, fromConsul } from './mode.ts';
 import { counted, keyText, listLines } from './name-list.ts';
 import { refusal } from './refusal.ts';
-import { type HeldLock, markCopied, readStoredKeys, storedLocks, writeChanges } from './stored-keys.ts';
+import { markCopied, readStoredKeys, type SessionLock, storedLocks, writeChanges } from './stored-keys.ts';
 import { doubtAboutLists } from './whole-lists.ts';
 
 export const copyKeys = defineMode({
@@ -68,7 +68,7 @@ function refuseTooMuch({ session }: Bridge, { keys }: ConsulKeys): void {
 async function refuseLocks(bridge: Bridge, { keys, misnamed }: ConsulKeys, stored: StoredKeys): Promise<void> {
   const locked = [...keys, ...misnamed].flatMap(({ key, session }) => (session === undefined ? [] : { key, session }));
   const nodes = locked.length === 0 ? undefined : await fromConsul(sessionNodes(bridge.consul));
-  const line = (side: string, { key, node, session }: HeldLock): string =>
+  const line = (side: string, { key, node, session }: SessionLock): string =>
     `${keyText(key)} in ${side}, by session ${session} ${node === undefined ? '(the token may not read its node)' : `of node ${node}`}`;
   const lines = [
     ...locked.map((lock) => line('Consul', { ...lock, node: nodes?.get(lock.session) })),

@@ -30,7 +30,7 @@ export interface OurNode {
   readonly copied: CopiedNode;
 }
 
-export interface RecordChange {
+export interface InstanceChange {
   /** `node rds`, `orders-db/main on rds`. */
   readonly subject: string;
   readonly key: string;
@@ -41,7 +41,7 @@ export interface RecordChange {
 }
 
 export interface NodePlan {
-  readonly changes: readonly RecordChange[];
+  readonly changes: readonly InstanceChange[];
   /** Where the two sides differ, and stay so. */
   readonly kept: readonly string[];
   /** What a registration refuses. */
@@ -54,7 +54,7 @@ export interface NodePlan {
 
 export function nodePlan(theirs: ConsulNode, ours: OurNode, register: Register, wallMs: number): NodePlan {
   const plan = {
-    changes: [] as RecordChange[],
+    changes: [] as InstanceChange[],
     kept: [] as string[],
     problems: [] as string[],
     taken: new Map(ours.copied.taken),
@@ -102,7 +102,7 @@ function stillServing(instance: Instance): Instance {
 }
 
 /** The mark leaves out since when a status holds, which differs with every copy. */
-function recordOf(record: Node | Instance): Pick<RecordChange, 'key' | 'mark' | 'value'> {
+function recordOf(record: Node | Instance): Pick<InstanceChange, 'key' | 'mark' | 'value'> {
   const isInstance = 'service' in record;
   const value = isInstance ? formatInstance(record) : formatNode(record);
   const key = isInstance ? instanceKey(record.service, record.slot) : nodeKey(record.name);

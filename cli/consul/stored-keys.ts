@@ -7,7 +7,7 @@ import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { isOlder, put, remove } from '../../common/wire/api/txn.ts';
 import { entryOf, readKeys, readTree } from '../../registry/kv/kv-reads.ts';
 import { storedValue } from '../../registry/records/kv/kv-entry.ts';
-import { dataKey, keyBytes, kvRecords, sessionKey, sessionRecords } from '../../registry/records/kv/kv-layout.ts';
+import { dataKey, keyBytes, kvRecords, sessionKey, sessionRecords } from '../../registry/records/kv/kv-records.ts';
 import { type KeysRecord, keysCopiedRecords, keysWrittenRecords } from '../../registry/records/sync/consul-bridge.ts';
 import { batchesOf, type KeyChange, type StoredKeys } from './key-plan.ts';
 import type { Bridge } from './mode.ts';
@@ -16,7 +16,7 @@ export interface StoredReading extends StoredKeys {
   readonly revision: number;
 }
 
-export interface HeldLock {
+export interface SessionLock {
   readonly key: string;
   readonly session: string;
   readonly node: string | undefined;
@@ -30,7 +30,7 @@ export async function readStoredKeys({ node, session }: Bridge): Promise<StoredR
 }
 
 /** A key still names a session that has ended, until an agent reads it. */
-export async function storedLocks({ session }: Bridge, { entries }: StoredKeys): Promise<readonly HeldLock[]> {
+export async function storedLocks({ session }: Bridge, { entries }: StoredKeys): Promise<readonly SessionLock[]> {
   const named = entries.flatMap(({ holder, key }) => (holder === undefined ? [] : { key, session: holder.session }));
   const { rows } = await readKeys(session.client, [...new Set(named.map((lock) => sessionKey(lock.session)))]);
   const nodes = new Map(rows.map(({ key, value }) => [key, sessionRecords.parse(value).node]));

@@ -7,7 +7,7 @@ import { grouped } from '../../common/runtime/grouped.ts';
 import { shellWord } from '../../common/shell-word.ts';
 import { guardAdvice } from '../../network/intentions/refusals.ts';
 import type { GuardRecords } from '../../network/intentions/review.ts';
-import type { HostRights } from '../../registry/records/access/join-records.ts';
+import type { HostPermissions } from '../../registry/records/access/join-records.ts';
 import { joinPrefix } from '../../registry/records/declaration.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
 import { noNode } from '../../registry/records/intentions/guard-records.ts';
@@ -105,7 +105,7 @@ function unguardedFindings(facts: Facts): Finding[] {
 
 /** Only root may read these records. The host of a core node does not count, because that machine has root's key. */
 function tokenFindings({ cores, hosts, tokens }: KnownRecords, nowMs: number): Finding[] {
-  const isUnlimited = ({ services }: HostRights): boolean => services.includes('*');
+  const isUnlimited = ({ services }: HostPermissions): boolean => services.includes('*');
   const ids = [...tokens].flatMap(([id, token]) =>
     token.kind === 'host' && token.sync === undefined && tokenState(token, nowMs) === 'valid' && isUnlimited(token)
       ? id

@@ -1,7 +1,6 @@
 // What `doctor` says about the way from a virtual name to the proxy, and about the firewall on it. Pure.
 
-import type { ClosedChain } from '../../network/nft/closed-chains.ts';
-import { closedChains } from '../../network/nft/closed-chains.ts';
+import { type ClosedChain, closedChains } from '../../network/nft/closed-chains.ts';
 import type { Setup } from '../../network/virtual/machine-setup.ts';
 import { rangeRisk } from '../../network/virtual/range.ts';
 import type { TestedWay } from '../../network/virtual/way-test.ts';

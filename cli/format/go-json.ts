@@ -3,7 +3,7 @@
 // values omitted, bytes in base64, 64-bit numbers as plain numbers, enums as numbers, oneofs with
 // their Go names.
 
-import type { Field, MessageType } from '../../common/wire/protobuf/message-type.ts';
+import type { MessageField, MessageType } from '../../common/wire/protobuf/message-type.ts';
 
 export function jsonString(text: string): string {
   // Go escapes characters that are special in HTML, and JavaScript's two line separators. It has no
@@ -52,11 +52,11 @@ function isZero(value: unknown): boolean {
   return (Array.isArray(value) || Buffer.isBuffer(value)) && value.length === 0;
 }
 
-function fieldJson(field: Field, value: unknown): string {
+function fieldJson(field: MessageField, value: unknown): string {
   return field.repeated ? jsonArray((value as unknown[]).map((one) => oneJson(field, one))) : oneJson(field, value);
 }
 
-function oneJson(field: Field, value: unknown): string {
+function oneJson(field: MessageField, value: unknown): string {
   switch (field.kind) {
     case 'bytes':
       return jsonBytes(value as Buffer);

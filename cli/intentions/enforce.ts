@@ -1,7 +1,7 @@
 // Sets the mode `enforce`, after checking that it cuts nobody, and tests it (network/intentions/DESIGN.md, rule 13).
 
 import { sleep } from '../../common/runtime/wait.ts';
-import { sightingKeptMs } from '../../registry/records/intentions/guard-records.ts';
+import { deniedKeptMs } from '../../registry/records/intentions/guard-records.ts';
 import { failure } from '../exit-error.ts';
 import { firstLines } from '../format/first-lines.ts';
 import { timeText } from '../format/wall-time.ts';
@@ -93,7 +93,7 @@ async function checkedStanding(session: Session, wait: Wait): Promise<Standing> 
 
 export async function unseenTexts(session: Session, service: string): Promise<readonly string[]> {
   const sinceMs = await readCreationMs(session, service);
-  if (sinceMs === undefined || session.clock.wallMs() - sinceMs >= sightingKeptMs) return [];
+  if (sinceMs === undefined || session.clock.wallMs() - sinceMs >= deniedKeptMs) return [];
   const advice = `"rollcall intention show ${service}" lists who is refused`;
   return [`callers have been observed only since ${timeText(sinceMs)}, so this may cut rare ones; ${advice}`];
 }

@@ -8,10 +8,14 @@ import type { Intention } from '../../registry/records/intentions/intention.ts';
 import { listed } from '../format/columns.ts';
 import { firstLines } from '../format/first-lines.ts';
 import { guardOf } from './guard-state.ts';
-import type { Entry } from './input-checks.ts';
+import type { AllowedCaller } from './input-checks.ts';
 
 /** The other entries by which a caller or network that is not listed passes nevertheless. */
-export function stillPassingNotes({ list, text }: Entry, records: GuardRecords, intention: Intention): string[] {
+export function stillPassingNotes(
+  { list, text }: AllowedCaller,
+  records: GuardRecords,
+  intention: Intention,
+): string[] {
   const allowed = records.callers.filter(({ name }) => intention.callers.includes(name));
   if (list === 'callers') {
     const nodes = records.callers.filter(({ name }) => name === text).map(({ node }) => node);

@@ -22,7 +22,7 @@ import { readIntention } from './intention-record.ts';
 
 const suggestionsMax = 3;
 
-export interface Entry {
+export interface AllowedCaller {
   readonly list: 'callers' | 'networks';
   /** Its one spelling. */
   readonly text: string;
@@ -36,12 +36,12 @@ export function serviceOf(args: readonly string[], verb: string): string {
   return labelOfService(serviceNameOf(args, verb));
 }
 
-export function entryAndService(args: readonly string[], verb: string): readonly [Entry, string] {
+export function entryAndService(args: readonly string[], verb: string): readonly [AllowedCaller, string] {
   if (args.length !== 2) throw usageError(`${verb} needs two arguments: a caller or a network, and then the service`);
   return [entryOf(args[0]!), serviceOf(args.slice(1), verb)];
 }
 
-export function entryOf(word: string): Entry {
+export function entryOf(word: string): AllowedCaller {
   if (/[:/]|^\d+(\.|$)|\.\d+\./.test(word)) {
     const parsed = parseAllowedNetwork(word);
     if ('problem' in parsed) throw usageError(parsed.problem);

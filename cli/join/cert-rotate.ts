@@ -20,7 +20,7 @@ const lookEveryMs = 1_000;
 /** Each look reads the records of all hosts. */
 const lookPerHostMs = 2;
 /** The leader waits a minute for machines that do not answer, and twice the time over which hosts spread. */
-const patienceMs = 10 * 60_000;
+const rotationTimeoutMs = 10 * 60_000;
 const namedMax = 10;
 /** A core node that runs has heard of the retirement after so many looks. */
 const lastLooksMax = 5;
@@ -47,7 +47,7 @@ export const certRotate = defineVerb({
       return 0;
     }
     await rotationRecord.put(storeOf(session), '', '');
-    const endMs = clock.monotonicMs() + patienceMs;
+    const endMs = clock.monotonicMs() + rotationTimeoutMs;
     for (let shown = '', lastLooks = 0, spreadMs = 0; clock.monotonicMs() < endMs + 2 * spreadMs; ) {
       await sleep(clock, Math.max(lookEveryMs, before.hosts.size * lookPerHostMs));
       const records = await readJoinRecords(session);

@@ -3,7 +3,8 @@
 import { otherScope } from '../../common/consul/json-fields.ts';
 import { jsonProblem } from '../../common/files/json-document.ts';
 import { decodeText } from '../../common/files/user-text.ts';
-import { isMapping, jsonIn } from '../../common/runtime/json-in.ts';
+import { jsonIn } from '../../common/runtime/json-in.ts';
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import { formatSize } from '../../common/runtime/units.ts';
 import type { KvEntry } from '../../registry/records/kv/kv-entry.ts';
 import { quoted } from '../../registry/records/names/dns-label.ts';

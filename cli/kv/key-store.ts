@@ -12,7 +12,7 @@ import { KeepingWrites } from '../../registry/kv/keeping-writes.ts';
 import { entryOf, type Rows, readKeys, readTree } from '../../registry/kv/kv-reads.ts';
 import { type KvOperation, type KvOutcome, runOperations } from '../../registry/kv/run-operations.ts';
 import type { KvEntry } from '../../registry/records/kv/kv-entry.ts';
-import { dataKey, keyBytes } from '../../registry/records/kv/kv-layout.ts';
+import { dataKey, keyBytes } from '../../registry/records/kv/kv-records.ts';
 import { ExitError, exitCodes, failure, orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 

@@ -1,7 +1,7 @@
 // The output of the `kv` verbs. Pipes get keys and values as they are stored, and terminals get them made safe.
 
 import type { KvEntry } from '../../registry/records/kv/kv-entry.ts';
-import { keyBytes } from '../../registry/records/kv/kv-layout.ts';
+import { keyBytes } from '../../registry/records/kv/kv-records.ts';
 import { jsonString } from '../format/go-json.ts';
 import type { Session } from '../session.ts';
 import { keyText } from './key-store.ts';

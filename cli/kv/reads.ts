@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { KvEntry } from '../../registry/records/kv/kv-entry.ts';
-import { keyBytes } from '../../registry/records/kv/kv-layout.ts';
+import { keyBytes } from '../../registry/records/kv/kv-records.ts';
 import { failure } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';

@@ -5,12 +5,12 @@ import type { HashKVResponse, MemberListResponse, StatusResponse } from '../../c
 import { hexId, sizeText } from '../format/go-number.ts';
 import type { EndpointAnswer, EndpointHealth, Releases } from './printer.ts';
 
-export interface Rows {
+export interface Table {
   readonly header: readonly string[];
   readonly rows: readonly (readonly string[])[];
 }
 
-export function memberRows({ members }: MemberListResponse): Rows {
+export function memberRows({ members }: MemberListResponse): Table {
   return {
     header: ['ID', 'Status', 'Name', 'Peer Addrs', 'Client Addrs', 'Is Learner'],
     rows: members.map((member) => [
@@ -24,14 +24,14 @@ export function memberRows({ members }: MemberListResponse): Rows {
   };
 }
 
-export function healthRows(health: readonly EndpointHealth[]): Rows {
+export function healthRows(health: readonly EndpointHealth[]): Table {
   return {
     header: ['endpoint', 'health', 'took', 'error'],
     rows: health.map(({ endpoint, healthy, took, error }) => [endpoint, String(healthy), took, error]),
   };
 }
 
-export function statusRows(answers: readonly EndpointAnswer<StatusResponse>[]): Rows {
+export function statusRows(answers: readonly EndpointAnswer<StatusResponse>[]): Table {
   return {
     header: [
       'endpoint',
@@ -77,7 +77,7 @@ function notInUsePercent({ dbSize, dbSizeInUse }: StatusResponse): number {
   return dbSize === 0 ? 0 : 100 - Math.trunc((dbSizeInUse * 100) / dbSize);
 }
 
-export function hashRows(answers: readonly EndpointAnswer<HashKVResponse>[]): Rows {
+export function hashRows(answers: readonly EndpointAnswer<HashKVResponse>[]): Table {
   return {
     header: ['endpoint', 'hash', 'hash_revision'],
     rows: answers.map(({ endpoint, response }) => [endpoint, String(response.hash), String(response.hashRevision)]),
@@ -85,7 +85,7 @@ export function hashRows(answers: readonly EndpointAnswer<HashKVResponse>[]): Ro
 }
 
 /** The rows of an etcd stay those of etcdctl. */
-export function withReleases({ header, rows }: Rows, releases: Releases = []): Rows {
+export function withReleases({ header, rows }: Table, releases: Releases = []): Table {
   if (releases.every((release) => release === undefined)) return { header, rows };
   return { header: [...header, 'release'], rows: rows.map((row, index) => [...row, releases[index] ?? '']) };
 }

@@ -7,7 +7,7 @@ import { hex16 } from '../format/go-number.ts';
 import { alarmName, eventName, memberSentence } from './names.ts';
 import { roleText } from './permissions.ts';
 import type { Printer, PrinterOptions } from './printer.ts';
-import { hashRows, memberRows, type Rows, statusRows, withReleases } from './rows.ts';
+import { hashRows, memberRows, statusRows, type Table, withReleases } from './rows.ts';
 
 const newline = Buffer.from('\n');
 
@@ -19,7 +19,7 @@ export function createSimplePrinter({ hex, out }: PrinterOptions): Printer {
     if (!valueOnly) octets(kv.key);
     octets(kv.value);
   };
-  const joined = ({ rows }: Rows): void => {
+  const joined = ({ rows }: Table): void => {
     for (const row of rows) line(row.map(printableLine).join(', '));
   };
 

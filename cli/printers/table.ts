@@ -3,10 +3,10 @@
 
 import { textTable } from '../format/text-table.ts';
 import { type Printer, type PrinterOptions, unsupported } from './printer.ts';
-import { hashRows, healthRows, memberRows, type Rows, statusRows, withReleases } from './rows.ts';
+import { hashRows, healthRows, memberRows, statusRows, type Table, withReleases } from './rows.ts';
 
 export function createTablePrinter({ out }: PrinterOptions): Printer {
-  const draw = ({ header, rows }: Rows): void => out.write(textTable(header, rows));
+  const draw = ({ header, rows }: Table): void => out.write(textTable(header, rows));
   const refuse = unsupported('table');
   return {
     format: 'table',

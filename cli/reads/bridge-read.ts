@@ -1,7 +1,7 @@
 // Reads what the bridges to Consul keep in the cluster besides their instances.
 
 import { agentCheck } from '../../registry/records/instances/consul-details.ts';
-import { lockRecords } from '../../registry/records/kv/kv-layout.ts';
+import { lockRecords } from '../../registry/records/kv/kv-records.ts';
 import { parseNodeValue } from '../../registry/records/nodes/node.ts';
 import {
   handOverPrefix,

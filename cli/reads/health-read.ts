@@ -10,7 +10,7 @@ import type { JournalEntry } from '../../registry/records/journal/journal-entry.
 import { failedPrefix, failedTtlSeconds } from '../../registry/records/leases/failed-records.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { failedNodeRecords, nodeRecords } from '../../registry/records/nodes/node.ts';
-import type { Vacancy } from '../../registry/records/reports/vacancy.ts';
+import type { EmptyService } from '../../registry/records/reports/empty-services.ts';
 import { rulesRecords } from '../../registry/records/routing/service-rules.ts';
 import type { Trouble } from '../../registry/usage/troubles.ts';
 import { callersOfVacant } from '../../registry/usage/vacant-services.ts';
@@ -34,7 +34,7 @@ export interface Health {
   readonly troubles: readonly Trouble[];
   /** By label: the hosts that ask for a service without instances. */
   readonly callers: ReadonlyMap<string, ReadonlySet<string>>;
-  readonly vacancies: ReadonlyMap<string, Vacancy>;
+  readonly vacancies: ReadonlyMap<string, EmptyService>;
 }
 
 /** `isLocal`: does not wait for the reports of other datacenters. */
@@ -51,7 +51,7 @@ export async function readHealth(session: Session, { isLocal = false } = {}): Pr
   // The keeper raises its alarms by the same function, but there may be no keeper.
   const isExempt = (label: string): boolean => catalog.service(label) !== undefined || retired.has(label);
   const callers: Health['callers'] = usage ? callersOfVacant({ usage, vacancies, isExempt }) : new Map();
-  const alarms = new Map<string, Vacancy>();
+  const alarms = new Map<string, EmptyService>();
   for (const label of callers.keys())
     alarms.set(label, { name: label, sinceMs: 0, ...vacancies.get(label), isRetired: undefined, alarmMs: nowMs });
   for (const label of retired) alarms.set(label, { name: label, sinceMs: 0, isRetired: true });

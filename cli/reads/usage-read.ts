@@ -5,7 +5,7 @@ import { type Instance, isServing } from '../../registry/records/instances/insta
 import { reportedKey } from '../../registry/records/reports/proxy-reports.ts';
 import { readerRecords } from '../../registry/records/reports/reader-record.ts';
 import { type ClusterUsage, proxyingHosts, readClusterUsage } from '../../registry/usage/cluster-usage.ts';
-import { type HostComplaints, hostComplaints, type Trouble, troublesOf } from '../../registry/usage/troubles.ts';
+import { type HostOutliers, hostOutliers, type Trouble, troublesOf } from '../../registry/usage/troubles.ts';
 import { storeOf } from '../cluster-call.ts';
 import { ifAllowed } from '../exit-error.ts';
 import type { Session } from '../session.ts';
@@ -67,12 +67,12 @@ export async function readTroubles(
   );
 }
 
-async function readComplaints(session: Session): Promise<HostComplaints[]> {
-  return (await readRowsIfAllowed(session, readerRecords.prefix)).flatMap((kv) => hostComplaints(kv) ?? []);
+async function readComplaints(session: Session): Promise<HostOutliers[]> {
+  return (await readRowsIfAllowed(session, readerRecords.prefix)).flatMap((kv) => hostOutliers(kv) ?? []);
 }
 
 /** Keeps the complaints about instances outside that datacenter. Their slots tell which are ours. */
-function seenFrom(name: string, reports: readonly HostComplaints[]): HostComplaints[] {
+function seenFrom(name: string, reports: readonly HostOutliers[]): HostOutliers[] {
   return reports.map(({ complaints, node }) => ({
     node: `${node} (${name})`,
     complaints: complaints.flatMap(({ datacenter, ...complaint }) => (datacenter === undefined ? [] : complaint)),

@@ -3,21 +3,25 @@
 
 import type { JournalEntry } from '../../registry/records/journal/journal-entry.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
-import { emptyServiceRecords, retirementRecords, type Vacancy } from '../../registry/records/reports/vacancy.ts';
+import {
+  type EmptyService,
+  emptyServiceRecords,
+  retirementRecords,
+} from '../../registry/records/reports/empty-services.ts';
 import { listIfAllowed, storeOf } from '../cluster-call.ts';
 import { ifAllowed } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 
 /** By label. The caller knows which of these services have an instance now. */
 export interface Vacancies {
-  readonly vacancies: ReadonlyMap<string, Vacancy>;
+  readonly vacancies: ReadonlyMap<string, EmptyService>;
   readonly retired: ReadonlySet<string>;
 }
 
 /** `entries`: the recent journal, oldest first. */
 export async function readVacancies(session: Session, entries: readonly JournalEntry[]): Promise<Vacancies> {
   const retired = (await ifAllowed(retirementRecords.revisions(storeOf(session)))) ?? new Map<string, number>();
-  const vacancies = new Map<string, Vacancy>();
+  const vacancies = new Map<string, EmptyService>();
   for (const { atMs, event, kind, revision, service } of entries) {
     if (kind !== 'instance') continue;
     const label = labelOfService(service);

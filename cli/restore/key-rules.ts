@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { hostRecords } from '../../registry/records/access/join-records.ts';
 import { readStoredValue, storedValue } from '../../registry/records/kv/kv-entry.ts';
-import { kvRecords } from '../../registry/records/kv/kv-layout.ts';
+import { kvRecords } from '../../registry/records/kv/kv-records.ts';
 import type { KeyLayout } from '../../registry/records/layouts/key-layout.ts';
 import { kindOf, recordKinds } from '../../registry/records/record-kinds.ts';
 

@@ -4,7 +4,7 @@
 import { unless } from '../../common/wire/api/errors.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { isKeptRecord, purgedAmong } from '../../registry/kv/kept-records.ts';
-import { kvRecords, lockedKey, lockRecords } from '../../registry/records/kv/kv-layout.ts';
+import { kvRecords, lockedKey, lockRecords } from '../../registry/records/kv/kv-records.ts';
 import type { BackupKey } from './backup-keys.ts';
 import { batches } from './batches.ts';
 import type { ClusterKeys } from './cluster-keys.ts';

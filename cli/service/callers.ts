@@ -5,7 +5,7 @@ import { printableLine } from '../../common/printable-text.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { inUseMs } from '../../registry/records/reports/usage-record.ts';
-import { type Coverage, type Recency, UsageIndex } from '../../registry/usage/callers.ts';
+import { type Recency, type ReportCoverage, UsageIndex } from '../../registry/usage/callers.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { listed } from '../format/columns.ts';
 import { ageText, timeText } from '../format/wall-time.ts';
@@ -67,7 +67,7 @@ interface Answer extends ServiceOutput {
 
 interface Limits extends Pick<RemoteUsage, 'unread'> {
   readonly index: UsageIndex;
-  readonly coverage: Coverage;
+  readonly coverage: ReportCoverage;
   readonly sinceMs: number | undefined;
   readonly nowMs: number;
 }

@@ -4,7 +4,7 @@
 import { put, remove } from '../../common/wire/api/txn.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
-import { retirementRecords, vacanciesMax } from '../../registry/records/reports/vacancy.ts';
+import { emptyServicesMax, retirementRecords } from '../../registry/records/reports/empty-services.ts';
 import { foundNames } from '../../registry/usage/vacant-services.ts';
 import { changeWithNote } from '../change-author.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
@@ -39,8 +39,8 @@ export const serviceRetire = defineVerb({
     }
     const hasInstances = (await readServiceNames(session)).some((name) => labelOfService(name) === label);
     if (!hasInstances && !retired.has(label) && !vacancies.has(label)) await refuseUnknown(session, service);
-    if (!retired.has(label) && retired.size >= vacanciesMax)
-      throw new ExitError(exitCodes.error, `${vacanciesMax} services are retired already, which is the limit`);
+    if (!retired.has(label) && retired.size >= emptyServicesMax)
+      throw new ExitError(exitCodes.error, `${emptyServicesMax} services are retired already, which is the limit`);
     const record = put(retirementRecords.key(label), retirementRecords.format({ atMs: session.clock.wallMs() }));
     await changeWithNote(session, [record], 'rollcall service retire');
     const rest = hasInstances ? '; its instances stay until you stop them' : '';

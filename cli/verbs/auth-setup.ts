@@ -24,7 +24,7 @@ import { printableLine } from '../../common/printable-text.ts';
 import { newSecret } from '../../common/runtime/random.ts';
 import type * as m from '../../common/wire/api/generated/messages.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
-import type { SharedRights } from '../../registry/records/access/join-records.ts';
+import type { SharedPermissions } from '../../registry/records/access/join-records.ts';
 import { defaultPrefix } from '../../registry/records/declaration.ts';
 import { nodeOfSlot } from '../../registry/records/layouts/instance-slot.ts';
 import { parseKey } from '../../registry/records/layouts/key-layout.ts';
@@ -108,7 +108,7 @@ Next:
 3. Turn it on: rollcall auth enable
 `;
 
-interface Chosen extends SharedRights {
+interface Chosen extends SharedPermissions {
   readonly agent: readonly string[];
   readonly services: readonly string[];
   readonly externalNodes: readonly string[];

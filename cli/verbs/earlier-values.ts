@@ -6,7 +6,7 @@ import { folderOf, keyOfFolder, treeOf } from '../../registry/kv/kept-records.ts
 import { historiesBelow, purgeKeys, type StoreAccess } from '../../registry/kv/kept-store.ts';
 import { entryName, scopeOf } from '../../registry/records/key-owner.ts';
 import { keptPrefixesBytesMax, keptPrefixesRecord } from '../../registry/records/kv/history-records.ts';
-import { keyBytes, kvRecords } from '../../registry/records/kv/kv-layout.ts';
+import { keyBytes, kvRecords } from '../../registry/records/kv/kv-records.ts';
 import { storeOf } from '../cluster-call.ts';
 import { badArgs, failure, orExit } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';

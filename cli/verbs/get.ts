@@ -9,7 +9,7 @@ import {
   RangeRequestSortOrder as SortOrder,
   RangeRequestSortTarget as SortTarget,
 } from '../../common/wire/api/generated/messages.ts';
-import { kvRecords } from '../../registry/records/kv/kv-layout.ts';
+import { kvRecords } from '../../registry/records/kv/kv-records.ts';
 import { askCluster } from '../cluster-call.ts';
 import { keyRange } from '../etcd/key-range.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';

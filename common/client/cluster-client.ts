@@ -15,7 +15,7 @@ import type { Method } from '../wire/api/method.ts';
 import { proxyPathName } from '../wire/api/proxy-path.ts';
 import { authenticatedCalls } from './auth/authenticated-calls.ts';
 import { LoginPace, type LoginPaceOptions } from './auth/login-pace.ts';
-import type { Credentials } from './auth/token-keeper.ts';
+import type { UserPassword } from './auth/token-keeper.ts';
 import { showToMembers, TokenUpkeep } from './auth/token-upkeep.ts';
 import { LeaderRoute } from './calls/leader-route.ts';
 import { RetryBudget } from './calls/retry-budget.ts';
@@ -63,7 +63,7 @@ export interface ClientOptions extends TaskEnvironment {
   /** Refuses every cluster but this one, also one that has replaced it at the same address. */
   readonly onlyCluster?: bigint;
   /** The client's user; default: none. */
-  readonly credentials?: Credentials | undefined;
+  readonly credentials?: UserPassword | undefined;
   /** With this, logins wait until the cluster has room, and are not repeated in doubt (login-pace.ts). */
   readonly loginPace?: Pick<LoginPaceOptions, 'distanceMsMax'>;
   /** Added to the metadata of each call, which takes precedence. */

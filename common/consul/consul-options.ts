@@ -6,8 +6,7 @@ import { rowsIn } from '../config/option-rows.ts';
 import { readSecretLine, readUserText } from '../files/user-file.ts';
 import { messageOf } from '../runtime/error-text.ts';
 import { UsageError } from '../runtime/role.ts';
-import type { ClientTls } from '../tls/client-tls.ts';
-import { pemTls } from '../tls/client-tls.ts';
+import { type ClientTls, pemTls } from '../tls/client-tls.ts';
 import { certificatesOf } from '../tls/pem-file.ts';
 import { hiddenSecret, hiddenSecretText } from './consul-api.ts';
 

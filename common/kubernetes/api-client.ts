@@ -2,12 +2,10 @@
 
 import { readUserText } from '../files/user-file.ts';
 import { HttpError } from '../http/http-error.ts';
-import type { HttpResponse } from '../http/send-request.ts';
-import { sendPatiently } from '../http/send-request.ts';
+import { type HttpResponse, sendPatiently } from '../http/send-request.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { jsonIn } from '../runtime/json-in.ts';
-import type { ClientTls } from '../tls/client-tls.ts';
-import { pemTls } from '../tls/client-tls.ts';
+import { type ClientTls, pemTls } from '../tls/client-tls.ts';
 import { productVersion } from '../version.ts';
 import { PluginCredentials } from './exec-plugin.ts';
 import type { ApiAccess, Material } from './kubeconfig.ts';

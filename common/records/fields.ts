@@ -3,7 +3,8 @@
 // A schema uses valibot's own types for the fields without which a record is unreadable.
 
 import * as v from 'valibot';
-import { isMapping, type Parsed } from '../runtime/json-in.ts';
+import type { Parsed } from '../runtime/json-in.ts';
+import { isMapping } from '../runtime/parsed-values.ts';
 
 /** Reads any JSON value as a `T`. */
 export type Field<T> = v.GenericSchema<unknown, T>;

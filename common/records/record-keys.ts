@@ -37,7 +37,7 @@ export function storeWithin<Client>(service: Client, timeoutMs: number): { servi
  */
 export type Unreadable = 'absent' | 'empty' | 'error';
 
-export interface Codec<T, Meaning extends Unreadable = Unreadable> {
+export interface RecordCodec<T, Meaning extends Unreadable = Unreadable> {
   /** `name` is the part of the key after the prefix. */
   read(value: Buffer | string, name: string): Parsed<T>;
   format(record: T): string;
@@ -87,11 +87,11 @@ const updateAttemptsMax = 5;
 export class RecordKeys<T, Meaning extends Unreadable = Unreadable> {
   /** `/rollcall/registry/leases/`. Without a slash at its end, it is the only key. */
   readonly prefix: string;
-  readonly #codec: Codec<T, Meaning>;
+  readonly #codec: RecordCodec<T, Meaning>;
   readonly #suffix: string;
 
   /** `suffix` follows the name in each key. Such records are read one by one, by `get`. */
-  constructor(prefix: string, codec: Codec<T, Meaning>, suffix = '') {
+  constructor(prefix: string, codec: RecordCodec<T, Meaning>, suffix = '') {
     this.prefix = prefix;
     this.#codec = codec;
     this.#suffix = suffix;

@@ -1,8 +1,9 @@
 // Reads JSON from a disk or the network, where a text may be anything. A schema checks the value, and gives it
-// its type. Pure, so the dashboard's page may import this file too.
+// its type. Pure.
 
 import * as v from 'valibot';
 import { messageOf } from './error-text.ts';
+import { isMapping } from './parsed-values.ts';
 
 /** A value, or why a text is none. */
 export type Parsed<T> = { readonly value: T } | { readonly problem: string };
@@ -58,16 +59,6 @@ export function checkedJson<Schema extends v.GenericSchema>(
   if (schema.type === 'object' && !isMapping(value)) return { problem: 'value is not a JSON object' };
   const result = v.safeParse(schema, value, { abortEarly: true });
   return result.success ? { value: result.output } : { problem: result.issues[0].message };
-}
-
-/** Whether a parsed value has fields: it is neither a list nor null. */
-export function isMapping(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
-/** Whether a parsed value is a whole number within these bounds. */
-export function isWholeIn(value: unknown, min: number, max: number): value is number {
-  return typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max;
 }
 
 /** Returns a value that another program has sent, if it fits the schema. `what` names it in the error: `a list of nodes`. */

@@ -3,8 +3,7 @@
 import { messageOf } from '../runtime/error-text.ts';
 import { KeyValue } from '../wire/api/generated/messages.ts';
 import { decode } from '../wire/protobuf/codec.ts';
-import type { BoltRow } from './bbolt/bolt-reader.ts';
-import { BoltReader } from './bbolt/bolt-reader.ts';
+import { BoltReader, type BoltRow } from './bbolt/bolt-reader.ts';
 import type { RandomAccess } from './bbolt/random-access.ts';
 import { buckets, decodeRevision } from './etcd-schema.ts';
 import { withoutHash } from './integrity-hash.ts';

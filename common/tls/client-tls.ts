@@ -13,11 +13,9 @@ import {
 import { codeOf } from '../runtime/error-text.ts';
 import { UsageError } from '../runtime/role.ts';
 import { type AllowedNames, nameProblem } from './certificate-rules.ts';
-import type { Pems } from './credentials.ts';
-import { Credentials, type CredentialsEnvironment } from './credentials.ts';
+import { Credentials, type CredentialsEnvironment, type Pems } from './credentials.ts';
 import { protocolOptions } from './protocol.ts';
-import type { ClientTlsFlags } from './tls-problem.ts';
-import { serverProblem } from './tls-problem.ts';
+import { type ClientTlsFlags, serverProblem } from './tls-problem.ts';
 
 /** The values of the options with these names; an empty path means none. */
 export interface ClientTlsValues {

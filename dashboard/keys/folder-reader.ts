@@ -3,7 +3,7 @@
 
 import { type KeyValue, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { entryName, scopeOf } from '../../registry/records/key-owner.ts';
-import { kvRecords } from '../../registry/records/kv/kv-layout.ts';
+import { kvRecords } from '../../registry/records/kv/kv-records.ts';
 import { entriesMax, type FolderKey, type KeyEntry, type KeyLevel, type Part } from './folder-messages.ts';
 import { contentOf, type KeyAccess, type KeyRights } from './key-access.ts';
 import { nameText } from './key-name.ts';

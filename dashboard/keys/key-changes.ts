@@ -8,7 +8,7 @@ import { isUnchanged, put, putWith, remove } from '../../common/wire/api/txn.ts'
 import { commitKeeping, isRefusedWrite } from '../../registry/kv/keep-values.ts';
 import { entryName, scopeOf } from '../../registry/records/key-owner.ts';
 import { storedValue } from '../../registry/records/kv/kv-entry.ts';
-import { keyBytes, lockKey } from '../../registry/records/kv/kv-layout.ts';
+import { keyBytes, lockKey } from '../../registry/records/kv/kv-records.ts';
 import { contentOf, type KeyAccess } from './key-access.ts';
 import { recordOperations } from './key-edits.ts';
 import { storedAt, valueAt } from './key-history.ts';

@@ -1,7 +1,5 @@
 // What the view Keys receives: types that the server and the page share.
 
-import type { EditVerb } from '../../registry/records/kv/history-records.ts';
-
 /** `entry`: of Consul's KV. `own`: Rollcall's, and read-only. `plain`: any other key of the store. */
 export type KeyScope = 'entry' | 'own' | 'plain';
 
@@ -44,7 +42,7 @@ export interface KeyEdit {
   readonly revision: number;
   readonly atMs: number;
   readonly by: string;
-  readonly verb: EditVerb;
+  readonly verb: 'created' | 'changed' | 'deleted' | 'put back';
 }
 
 export interface KeyDetails {

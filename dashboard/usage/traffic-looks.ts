@@ -4,7 +4,7 @@
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { lookedAtMax } from '../../registry/records/reports/proxy-reports.ts';
+import { subscribedServicesMax } from '../../registry/records/reports/proxy-reports.ts';
 import { TrafficLook } from '../../registry/usage/traffic-look.ts';
 import type { TrafficRow } from '../../registry/usage/traffic-sum.ts';
 import type { InstanceLoad, ServiceTraffic } from './usage-messages.ts';
@@ -53,8 +53,8 @@ export class TrafficLooks {
     const key = `${label}\n${rights.id}`;
     const nothing = { proxyingHosts: hosts, reportingHosts: 0, spanMs: 0, instances: { first: [], total: 0 } };
     if (hosts === 0) return nothing;
-    if (!this.#looks.has(key) && this.#looks.size >= lookedAtMax) {
-      return { ...nothing, problem: `other pages already show the traffic of ${lookedAtMax} services` };
+    if (!this.#looks.has(key) && this.#looks.size >= subscribedServicesMax) {
+      return { ...nothing, problem: `other pages already show the traffic of ${subscribedServicesMax} services` };
     }
     const open = this.#looks.get(key) ?? {
       look: new TrafficLook({ clock, random, hosts, label, service: rights.service }),

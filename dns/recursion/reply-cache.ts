@@ -16,12 +16,12 @@ export interface ReplyCacheBounds {
 const defaultBounds: ReplyCacheBounds = { repliesMax: 10_000, octetsMax: 16 * 1024 * 1024 };
 
 /** What a reply is about. Questions that differ in their flags have different keys. */
-export interface Subject {
+export interface ReplyKey {
   readonly name: Name;
   readonly type: number;
 }
 
-interface Kept extends Subject {
+interface Kept extends ReplyKey {
   readonly reply: Reply;
   readonly receivedMs: number;
 }
@@ -70,7 +70,7 @@ export class ReplyCache {
   }
 
   /** Also a reply that may not be cached removes the older ones that it contradicts. */
-  add(key: string, { name, type }: Subject, reply: Reply): void {
+  add(key: string, { name, type }: ReplyKey, reply: Reply): void {
     if (reply.isTruncated) return;
     this.#remove(key);
     for (const other of isPositive(reply) ? [] : (this.#keysOfNames.get(name) ?? [])) {

@@ -12,7 +12,7 @@ import type { Freshness } from '../../registry/catalog/source.ts';
 import { everywhere } from '../listen/listeners.ts';
 import type { Client, KnownAnswer, Responder } from '../respond/responder.ts';
 import { addStats, createStats, type DnsStats } from '../stats.ts';
-import type { Ask, FromThread, Reply, SharedAnswer, ThreadData, ToThread } from './messages.ts';
+import type { Ask, FromThread, SharedAnswer, ThreadData, ThreadReply, ToThread } from './messages.ts';
 import { SharedVersions } from './shared-versions.ts';
 
 const periodMs = 1_000;
@@ -143,7 +143,7 @@ export class AnsweringThreads {
 
   #answer(worker: Worker, asks: readonly Ask[]): void {
     const post = (replies: ToThread): void => worker.postMessage(replies);
-    const replies: Reply[] = [];
+    const replies: ThreadReply[] = [];
     for (const [id, packet, address] of asks) {
       const client: Client = { transport: 'udp', address };
       const response = this.#options.responder.respond(Buffer.from(packet, 'latin1'), client);

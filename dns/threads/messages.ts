@@ -39,7 +39,7 @@ export interface SharedAnswer {
   readonly ticket: Ticket;
 }
 
-export type Reply = readonly [id: number, response: string, shared?: SharedAnswer | undefined];
+export type ThreadReply = readonly [id: number, response: string, shared?: SharedAnswer | undefined];
 
 /** To an answering thread. */
-export type ToThread = readonly Reply[];
+export type ToThread = readonly ThreadReply[];

@@ -3,7 +3,7 @@
 // every URL of that name. So only instances that speak TLS have them.
 
 import type { Instance } from '../../registry/records/instances/instance.ts';
-import { isAtPort } from '../../registry/records/instances/named-ports.ts';
+import { isAtPort } from '../../registry/records/instances/port-views.ts';
 import type { Name } from '../wire/name.ts';
 import { RecordType } from '../wire/protocol.ts';
 import { octetsOf } from './addresses.ts';

@@ -5,14 +5,14 @@
 import { canonicalAddress, memberTest } from '../../common/host/network.ts';
 import { grouped } from '../../common/runtime/grouped.ts';
 import { UsageError } from '../../common/runtime/role.ts';
-import { type DeclaredCaller, sightingKeptMs } from '../../registry/records/intentions/guard-records.ts';
+import { type DeclaredCaller, deniedKeptMs } from '../../registry/records/intentions/guard-records.ts';
 import type { Intention } from '../../registry/records/intentions/intention.ts';
 import { labelOfService, quoted } from '../../registry/records/names/dns-label.ts';
 import type { Offer } from './port-claims.ts';
 
 const settingsMax = 256;
 /** Longer than a sighting lasts, and than the pause of a daily job. */
-export const departedKeptMs = 2 * sightingKeptMs;
+export const departedKeptMs = 2 * deniedKeptMs;
 const departedMax = 100;
 
 /** With neither a user nor an address, it is the whole machine. */

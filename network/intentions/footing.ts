@@ -2,7 +2,7 @@
 // DESIGN.md says what a host does in each. Times are of the monotonic clock. Pure.
 
 /** The registry learns only after many seconds that the cluster has fallen silent. The reads for a plan show it sooner. */
-const readPatienceMs = 500;
+const readGracePeriodMs = 500;
 /** In this time, an agent recovers its registrations from the cluster, and the engine lists its containers. */
 const catchUpMs = 4_000;
 
@@ -22,7 +22,7 @@ export interface Footing {
   readonly caughtUpAtMs: number;
 }
 
-export interface Observation {
+export interface SyncObservation {
   readonly registry: 'loading' | 'live' | 'failed';
   readonly reads: Reads;
   /** The kernel has a plan of this process, or none. */
@@ -34,25 +34,25 @@ const never = Number.POSITIVE_INFINITY;
 
 export const firstFooting: Footing = { view: 'behind', charge: 'inherited', overdueAtMs: never, caughtUpAtMs: never };
 
-export function nextFooting(last: Footing, seen: Observation): Footing {
+export function nextFooting(last: Footing, seen: SyncObservation): Footing {
   const view = nextView(last, seen);
   const charge = nextCharge(last, view, seen);
   return {
     view,
     charge,
-    overdueAtMs: view === 'reading' ? Math.min(last.overdueAtMs, seen.nowMs + readPatienceMs) : never,
+    overdueAtMs: view === 'reading' ? Math.min(last.overdueAtMs, seen.nowMs + readGracePeriodMs) : never,
     caughtUpAtMs: charge === 'catchingUp' ? Math.min(last.caughtUpAtMs, seen.nowMs + catchUpMs) : never,
   };
 }
 
-function nextView({ overdueAtMs, view }: Footing, { nowMs, reads, registry }: Observation): View {
+function nextView({ overdueAtMs, view }: Footing, { nowMs, reads, registry }: SyncObservation): View {
   if (registry === 'failed') return 'away';
   if (registry === 'live' && reads !== 'pending') return reads === 'complete' ? 'current' : 'behind';
   if (view === 'away' || nowMs >= overdueAtMs) return 'away';
   return registry === 'live' ? 'reading' : 'behind';
 }
 
-function nextCharge({ caughtUpAtMs, charge }: Footing, view: View, { hasOwnPlan, nowMs }: Observation): Charge {
+function nextCharge({ caughtUpAtMs, charge }: Footing, view: View, { hasOwnPlan, nowMs }: SyncObservation): Charge {
   if (hasOwnPlan) return 'own';
   if (charge === 'inherited' && view === 'current') return 'catchingUp';
   return nowMs >= caughtUpAtMs ? 'caughtUp' : charge;

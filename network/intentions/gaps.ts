@@ -1,9 +1,9 @@
 // The ways to the instances of one service that the guard of their machine does not close (rule 10 of DESIGN.md). Pure.
 
 import { grouped } from '../../common/runtime/grouped.ts';
-import { noNode, type Place } from '../../registry/records/intentions/guard-records.ts';
+import { type Endpoint, noNode } from '../../registry/records/intentions/guard-records.ts';
 import { distinct, type Gap, type GuardedContainer } from './callers.ts';
-import type { KnownPlace, KnownService, MachineFacts } from './make-plan.ts';
+import type { KnownEndpoint, KnownService, MachineFacts } from './make-plan.ts';
 import { tokenOf } from './plan.ts';
 import { type Claim, type Holders, type Offer, offerText } from './port-claims.ts';
 import { ownAddressTest } from './verdict.ts';
@@ -59,7 +59,7 @@ export function heldTest(machine: Pick<MachineFacts, 'addresses' | 'innerAddress
 }
 
 /** Whether another machine than `node` has the address, and guards the port there. */
-export function isHeldElsewhere(places: readonly KnownPlace[], node: string, { address, port }: Place): boolean {
+export function isHeldElsewhere(places: readonly KnownEndpoint[], node: string, { address, port }: Endpoint): boolean {
   const others = places.filter((it) => !it.isStandby && it.node !== node && it.node !== noNode);
   return others.some((it) => it.address === address && it.port === port);
 }

@@ -7,21 +7,21 @@ import { canonicalAddress, memberTest } from '../../common/host/network.ts';
 import { TransientListeners } from '../../common/runtime/transient-map.ts';
 import type { Changes } from '../../common/runtime/wait.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
-import type { Sighting } from '../../registry/records/intentions/guard-records.ts';
+import type { DeniedCaller } from '../../registry/records/intentions/guard-records.ts';
 import type { StoredIntention } from '../../registry/records/intentions/intention.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { programsOf } from './callers.ts';
 import type { MachineFacts } from './make-plan.ts';
-import type { Door, Plan, Sender } from './plan.ts';
+import type { FirewallRule, Plan, Sender } from './plan.ts';
 import { Verdicts } from './verdict.ts';
 
-export type Refused = Pick<Sighting, 'kind' | 'service' | 'wasRefused' | 'who'>;
+export type Refused = Pick<DeniedCaller, 'kind' | 'service' | 'wasRefused' | 'who'>;
 
 export interface GateView {
   readonly plan: Plan;
   readonly machine: Pick<MachineFacts, 'addresses' | 'callers' | 'innerAddresses' | 'probers' | 'published'>;
   readonly intentions: ReadonlyMap<string, StoredIntention>;
-  readonly serviceOf: (door: Door) => string;
+  readonly serviceOf: (door: FirewallRule) => string;
 }
 
 export interface GateOptions {
@@ -170,7 +170,7 @@ export class Gate {
     return allowed.get(service);
   }
 
-  #doorAt({ host, port }: HostPort): Door | undefined {
+  #doorAt({ host, port }: HostPort): FirewallRule | undefined {
     if (!this.#state?.verdicts.hasPort(port)) return undefined;
     const address = canonicalAddress(host);
     return address === undefined ? undefined : this.#state.verdicts.doorAt({ address, port });

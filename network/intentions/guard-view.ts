@@ -5,7 +5,7 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Confirmation, GuardReport } from '../../registry/records/intentions/guard-records.ts';
 import type { Applied } from './host-memory.ts';
 import { confirmationsOf } from './host-records.ts';
-import type { GuardStatus, Knock, Plan } from './plan.ts';
+import type { DeniedPacket, GuardStatus, Plan } from './plan.ts';
 import type { ReportedGuards } from './reported-guards.ts';
 
 /** The connection to the guard. */
@@ -55,7 +55,7 @@ export class GuardView {
   }
 
   /** Never rejects. Resolves with the packets that the kernel has refused since the last request. */
-  async ask(plan?: Plan): Promise<readonly Knock[]> {
+  async ask(plan?: Plan): Promise<readonly DeniedPacket[]> {
     const essence = (): string => JSON.stringify([this.state, this.status?.sshPorts, this.status?.leads]);
     const before = essence();
     try {
@@ -72,7 +72,7 @@ export class GuardView {
   }
 
   /** Gives the guard the plan, unless it has it. `result` is what is true then. */
-  async apply(plan: Plan, result: Applied): Promise<readonly Knock[]> {
+  async apply(plan: Plan, result: Applied): Promise<readonly DeniedPacket[]> {
     const hasPlan = this.status?.digest === result.digest;
     // A confirmation must have all that the guard has seen until the intention arrived.
     const knocks = hasPlan && result === this.applied ? [] : await this.ask(hasPlan ? undefined : plan);

@@ -8,6 +8,7 @@ import type { Source } from '../../registry/catalog/source.ts';
 import { guardEndpointRecords } from '../../registry/records/intentions/guard-records.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import type { ProblemList } from '../../registry/records/nodes/problem-list.ts';
+import { DeniedCallers } from './denied-callers.ts';
 import { firstFooting, nextFooting } from './footing.ts';
 import { Gate, type Refused } from './gate.ts';
 import { type GuardLink, GuardView } from './guard-view.ts';
@@ -16,12 +17,11 @@ import { problemsOf, recordsOf } from './host-records.ts';
 import { Knowledge, type KnowledgeOptions, type LocalFacts, noKnowledge } from './knowledge.ts';
 import { makePlan } from './make-plan.ts';
 import { OwnRecords, type WantedRecords } from './own-records.ts';
-import { digestOf, type Knock } from './plan.ts';
-import { doorsOf, isServer, type Planned, refusedBy } from './planned.ts';
+import { type DeniedPacket, digestOf } from './plan.ts';
+import { isServer, type Planned, refusedBy, ruleMeanings } from './planned.ts';
 import { type Offer, offerText } from './port-claims.ts';
 import { ReportedGuards } from './reported-guards.ts';
 import { callersOf } from './review.ts';
-import { Sightings } from './sightings.ts';
 import type { SurveyedMachine } from './survey.ts';
 
 const pollMs = 2_000;
@@ -52,7 +52,7 @@ export class HostIntentions {
   readonly #options: HostIntentionsOptions;
   readonly #memory: HostMemory;
   readonly #knowledge: Knowledge;
-  readonly #sightings: Sightings;
+  readonly #sightings: DeniedCallers;
   readonly #records: OwnRecords;
   readonly #guard: Readonly<GuardView>;
   readonly #task: Task;
@@ -81,7 +81,7 @@ export class HostIntentions {
       { ...options, isReady, onChange: () => this.changed() },
       { ...(last?.knowledge ?? noKnowledge), ...(isOlder && { tolerated: last.applied.guarded }) },
     );
-    this.#sightings = new Sightings(options);
+    this.#sightings = new DeniedCallers(options);
     for (const sighting of last?.seen ?? []) this.#sightings.recall(sighting);
     this.#records = new OwnRecords({
       ...options,
@@ -197,7 +197,7 @@ export class HostIntentions {
     return last === undefined || isDue || this.#knowledge.isOutdated(last.machine) ? this.#plan() : last;
   }
 
-  #noteRefusals(planned: Planned, knocks: readonly Knock[]): void {
+  #noteRefusals(planned: Planned, knocks: readonly DeniedPacket[]): void {
     for (const knock of knocks) {
       const refused = refusedBy(planned, knock);
       if (refused !== undefined) this.#see(refused, knock.ageMs);
@@ -257,7 +257,7 @@ export class HostIntentions {
       kernelId: this.#options.machine.kernelId,
       revision: saved.revision,
     };
-    const doors = doorsOf(saved.services);
+    const doors = ruleMeanings(saved.services);
     this.#sightings.setContainers(saved.containers, this.#options.clock.wallMs());
     const logged = new Set(this.#planned?.obstacles.map((it) => JSON.stringify(it)));
     for (const { advice, caller, isIdle, text } of gathered.obstacles.filter((it) => !logged.has(JSON.stringify(it))))
@@ -270,7 +270,7 @@ export class HostIntentions {
     return this.#planned;
   }
 
-  async #apply({ plan, result }: Planned): Promise<readonly Knock[]> {
+  async #apply({ plan, result }: Planned): Promise<readonly DeniedPacket[]> {
     const before = this.#guard.status?.digest;
     if (before === undefined) return [];
     const isCurrent = this.#footing.view === 'current';

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import type { Logger } from '../../common/log.ts';
 import type { Disk } from '../../common/runtime/disk/disk.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
-import { isMapping } from '../../common/runtime/json-in.ts';
-import type { Sighting } from '../../registry/records/intentions/guard-records.ts';
+import { isMapping } from '../../common/runtime/parsed-values.ts';
+import type { DeniedCaller } from '../../registry/records/intentions/guard-records.ts';
 import type { SavedKnowledge } from './knowledge.ts';
 import type { Effects } from './make-plan.ts';
 import { digestOf } from './plan.ts';
@@ -24,7 +24,7 @@ export interface Memory {
   readonly knowledge: SavedKnowledge;
   readonly applied: Applied | undefined;
   /** The report has them too, but is deleted when the host is renamed or removed. */
-  readonly seen: readonly Sighting[];
+  readonly seen: readonly DeniedCaller[];
 }
 
 interface Stored {

@@ -19,7 +19,7 @@ import { containerGaps, isHeldElsewhere } from './gaps.ts';
 import { callerObstacles } from './host-records.ts';
 import { type Circumstances, KnownServices } from './known-services.ts';
 import type { Listener } from './listeners.ts';
-import type { KnownPlace, KnownService, MachineFacts } from './make-plan.ts';
+import type { KnownEndpoint, KnownService, MachineFacts } from './make-plan.ts';
 import { type GuardStatus, sshPort } from './plan.ts';
 import { type Claim, hasExpired, nextClaims, type Offer } from './port-claims.ts';
 import { PortOwners } from './port-owners.ts';
@@ -244,7 +244,7 @@ export class Knowledge {
       circumstances,
     );
     // The next process may not know that this host is out, and must not rely on its former places.
-    const isValid = (place: KnownPlace): boolean =>
+    const isValid = (place: KnownEndpoint): boolean =>
       !(machine.isOut && place.node === machine.node) && !hasExpired(place, this.#options.clock.wallMs());
     const services = all.map((known) => ({ ...known, places: known.places.filter(isValid) }));
     const concerned = new Set(services.map(({ service }) => service));

@@ -10,15 +10,15 @@ import {
   callerRecords,
   guardEndpointRecords,
   noNode,
-  parsePlaceName,
+  parseEndpointName,
   standbyValue,
 } from '../../registry/records/intentions/guard-records.ts';
 import type { StoredIntention } from '../../registry/records/intentions/intention.ts';
 import { allowedIn } from './callers.ts';
 import type { View } from './footing.ts';
 import { heldTest } from './gaps.ts';
-import type { KnownCaller, KnownPlace, KnownService, MachineFacts } from './make-plan.ts';
-import { doorId, placeText } from './plan.ts';
+import type { KnownCaller, KnownEndpoint, KnownService, MachineFacts } from './make-plan.ts';
+import { endpointText, ruleId } from './plan.ts';
 import { hasExpired, offerText } from './port-claims.ts';
 
 export interface KnownServicesOptions extends TaskEnvironment {
@@ -64,20 +64,20 @@ export class KnownServices {
       const asWhole = known?.calledBy ?? (allowed.length > 0 ? 'machine' : undefined);
       const wasFiltered =
         formerFilters.length > 0 &&
-        [true, false].some((isEnforced) => formerFilters.includes(doorId(service, 'container', isEnforced)));
+        [true, false].some((isEnforced) => formerFilters.includes(ruleId(service, 'container', isEnforced)));
       const calledBy = wasFiltered || allowed.some(({ isWhole }) => !isWhole) ? 'programs' : asWhole;
       if (calledBy === undefined && !here.has(service)) return [];
       const scope = calledBy !== undefined || mayFloat.includes(service) ? 'all' : 'own';
       const placesPrefix = `${guardEndpointRecords.prefix}${service}/${scope === 'all' ? '' : `${machine.node}~`}`;
-      const places = this.#read(placesPrefix, placeOf);
+      const places = this.#read(placesPrefix, endpointOf);
       const names = here.has(service) ? [...new Set(intention.callers)] : undefined;
       const lists = names?.map((name) => this.#read(`${callerRecords.prefix}${name}/`, callerOf));
       if (places !== undefined && !lists?.includes(undefined)) {
         const denials = this.denialsOf(intention, known);
         const callers = lists?.flatMap((list, at) => list!.map((it) => afterDenial(it, denials.get(names![at]!))));
         const clusterId = this.#followed.get(placesPrefix)!.clusterId?.toString(16);
-        places.push(...lostPlaces(known, { clusterId, places }, this.#options.clock.wallMs()));
-        if (view === 'behind' || view === 'away') places.push(...withdrawnPlaces(known, places));
+        places.push(...lostEndpoints(known, { clusterId, places }, this.#options.clock.wallMs()));
+        if (view === 'behind' || view === 'away') places.push(...withdrawnEndpoints(known, places));
         return { service, intention, callers, denials: [...denials], calledBy, places, scope, clusterId };
       }
       isComplete = false;
@@ -134,8 +134,8 @@ function callerOf({ modRevision, value }: KeyValue, node: string): KnownCaller {
   return { ...callerRecords.parse(value), node, revision: modRevision };
 }
 
-function placeOf({ createRevision, key, value }: KeyValue): KnownPlace | undefined {
-  const place = parsePlaceName(key.toString().split('/').at(-1)!);
+function endpointOf({ createRevision, key, value }: KeyValue): KnownEndpoint | undefined {
+  const place = parseEndpointName(key.toString().split('/').at(-1)!);
   // No receiver waits for the filter of a place that was left, and any other place replaces it.
   const revision = place?.node === noNode ? 0 : createRevision;
   return place && { ...place, revision, ...(String(value) === standbyValue && { isStandby: true }) };
@@ -146,16 +146,16 @@ function placeOf({ createRevision, key, value }: KeyValue): KnownPlace | undefin
  * places that are newer than its backup. Their guards still admit this machine because it filters them, so it goes on
  * until their hosts have had time to notice. `nowMs` is of the wall clock.
  */
-export function lostPlaces(
+export function lostEndpoints(
   before: KnownService | undefined,
   read: Pick<KnownService, 'clusterId' | 'places'>,
   nowMs: number,
-): KnownPlace[] {
+): KnownEndpoint[] {
   if (before?.calledBy !== 'programs') return [];
   const isRestored = (before.clusterId ?? read.clusterId) !== read.clusterId;
-  const present = new Set(read.places.map(placeText));
+  const present = new Set(read.places.map(endpointText));
   return before.places
-    .filter((it) => (isRestored || it.goneMs !== undefined) && !present.has(placeText(it)) && !hasExpired(it, nowMs))
+    .filter((it) => (isRestored || it.goneMs !== undefined) && !present.has(endpointText(it)) && !hasExpired(it, nowMs))
     .map((it) => ({ ...it, node: noNode, revision: 0, goneMs: Math.min(it.goneMs ?? nowMs, nowMs) }));
 }
 
@@ -163,8 +163,10 @@ export function lostPlaces(
  * Places vanish with their intention, and return with the next. A host that has heard of neither would admit
  * everybody in between, and then cut those connections for an intention that no longer exists.
  */
-function withdrawnPlaces(before: KnownService | undefined, places: readonly KnownPlace[]): KnownPlace[] {
+function withdrawnEndpoints(before: KnownService | undefined, places: readonly KnownEndpoint[]): KnownEndpoint[] {
   if (before?.calledBy === undefined) return [];
-  const present = new Set(places.map(placeText));
-  return before.places.filter((it) => !present.has(placeText(it))).map((it) => ({ ...it, node: noNode, revision: 0 }));
+  const present = new Set(places.map(endpointText));
+  return before.places
+    .filter((it) => !present.has(endpointText(it)))
+    .map((it) => ({ ...it, node: noNode, revision: 0 }));
 }

@@ -1,8 +1,8 @@
 // What the sockets of a machine say about its guarded ports: whose they are, and whether they take UDP. Pure.
 
-import type { Place } from '../../registry/records/intentions/guard-records.ts';
+import type { Endpoint } from '../../registry/records/intentions/guard-records.ts';
 
-export interface Listener extends Place {
+export interface Listener extends Endpoint {
   readonly user: number;
   readonly isUdp: boolean;
   /** The inode of a socket of root. */
@@ -12,7 +12,7 @@ export interface Listener extends Place {
 }
 
 /** The user whose socket gets the TCP connections to this place. If no socket does, that of any at the port. */
-export function ownerAt(listeners: readonly Listener[], { address, port }: Place): number | undefined {
+export function ownerAt(listeners: readonly Listener[], { address, port }: Endpoint): number | undefined {
   const candidates = listeners.filter((it) => it.port === port && !it.isUdp);
   const order = address.includes(':') ? [address, '::'] : [address, '0.0.0.0', '::'];
   const [first = candidates[0]] = order.flatMap((bound) => candidates.filter((it) => it.address === bound));

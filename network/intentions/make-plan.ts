@@ -5,12 +5,12 @@ import type {
   CallerRecord,
   Confirmation,
   DeclaredCaller,
-  Place,
+  Endpoint,
 } from '../../registry/records/intentions/guard-records.ts';
 import type { StoredIntention } from '../../registry/records/intentions/intention.ts';
 import { allowedIn, distinct, type Gap, programsOf } from './callers.ts';
 import { isTcpOnly, type Listener } from './listeners.ts';
-import { type Door, doorId, everybody, type Lead, type Plan, placesOf, placeText } from './plan.ts';
+import { distinctEndpoints, endpointText, everybody, type FirewallRule, type Lead, type Plan, ruleId } from './plan.ts';
 import { type Claim, holdersOf, type Offer } from './port-claims.ts';
 import { isReserved, receiving } from './receiving.ts';
 import { latestOf } from './review.ts';
@@ -18,7 +18,7 @@ import { ownAddressTest } from './verdict.ts';
 
 export type KnownCaller = CallerRecord & { readonly node: string; readonly revision: number };
 /** With `goneMs`, a restore has lost it (known-services.ts). */
-export interface KnownPlace extends Place, Pick<Claim, 'goneMs'> {
+export interface KnownEndpoint extends Endpoint, Pick<Claim, 'goneMs'> {
   readonly node: string;
   readonly revision: number;
   /** Its machine lacks the address. */
@@ -37,7 +37,7 @@ export interface KnownService {
   readonly denials?: readonly (readonly [caller: string, revision: number])[] | undefined;
   /** Present once the intention has allowed a caller of this machine; `programs` once that was not the whole machine. */
   readonly calledBy?: 'machine' | 'programs' | undefined;
-  readonly places: readonly KnownPlace[];
+  readonly places: readonly KnownEndpoint[];
   /** Whether `places` has only those of this machine. */
   readonly scope?: 'own' | 'all';
   /** The cluster from which they were read. */
@@ -60,7 +60,7 @@ export interface MachineFacts extends Pick<Plan, 'probers' | 'stamped' | 'truste
   readonly claims: readonly Claim[];
   readonly listeners: readonly Listener[];
   /** Where SSH and Rollcall listen. An empty address stands for all. */
-  readonly reserved: readonly Place[];
+  readonly reserved: readonly Endpoint[];
   /** Those of its containers. */
   readonly gaps: readonly Gap[];
   readonly leads: readonly Lead[];
@@ -99,10 +99,10 @@ export function makePlan(machine: MachineFacts, services: readonly KnownService[
   );
   const received = services.flatMap((known) => (known.callers === undefined ? [] : receiving(machine, known, holders)));
   const called = services.filter(({ calledBy }) => calledBy !== undefined);
-  const doors = [...received.flatMap((each) => each.doors), ...remoteDoors(machine, called)];
+  const doors = [...received.flatMap((each) => each.doors), ...remoteRules(machine, called)];
   const [ports, taken] = [new Set(doors.flatMap((door) => door.ports)), new Set(received.map((it) => it.service))];
   const ofOthers = [...holders.ofClaims].flatMap(([claim, holder]) => (taken.has(holder) ? [] : claim));
-  const spared = placesOf([...machine.reserved, ...ofOthers].filter(({ port }) => ports.has(port)));
+  const spared = distinctEndpoints([...machine.reserved, ...ofOthers].filter(({ port }) => ports.has(port)));
   const tcpOnly = distinct(ports).filter((port) => isTcpOnly(machine.listeners, port));
   const filters = called.flatMap(({ calledBy, intention, places, service }) =>
     allowedIn(machine, intention).flatMap(({ isWhole, name }) =>
@@ -134,13 +134,13 @@ export function makePlan(machine: MachineFacts, services: readonly KnownService[
   };
 }
 
-function remoteDoors(machine: MachineFacts, called: readonly KnownService[]): Door[] {
+function remoteRules(machine: MachineFacts, called: readonly KnownService[]): FirewallRule[] {
   const isOwn = ownAddressTest([...machine.addresses, ...machine.innerAddresses]);
   const all = called.flatMap(({ places }) => places.filter((it) => it.node !== machine.node && !isOwn(it.address)));
   // A host that has died leaves its places behind, and another one may have its address now.
-  const newest = new Map(all.sort((a, b) => a.revision - b.revision).map((place) => [placeText(place), place]));
+  const newest = new Map(all.sort((a, b) => a.revision - b.revision).map((place) => [endpointText(place), place]));
   return called.flatMap(({ calledBy, intention, places: known, service }) => {
-    const places = placesOf(known.filter((place) => newest.get(placeText(place)) === place));
+    const places = distinctEndpoints(known.filter((place) => newest.get(endpointText(place)) === place));
     // No receiver relies on the filter of a machine that has only called as a whole. It may be a router.
     const isReliedOn = calledBy === 'programs';
     const { containers, users } = programsOf(machine, intention, [
@@ -149,7 +149,7 @@ function remoteDoors(machine: MachineFacts, called: readonly KnownService[]): Do
     ]);
     const sources = isReliedOn && users !== undefined ? distinct([...intention.networks, ...containers]) : everybody;
     const isEnforced = intention.mode === 'enforce';
-    const id = doorId(service, 'container', isEnforced);
+    const id = ruleId(service, 'container', isEnforced);
     return places.length === 0 ? [] : { id, isEnforced, isRemote: true, places, ports: [], sources, kept: [], users };
   });
 }

@@ -16,10 +16,10 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get, isOlder, isUnchanged, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
 import {
   callerKey,
+  deniedStepMs,
   type GuardReport,
   guardEndpointRecords,
   guardReportRecords,
-  sightingStepMs,
 } from '../../registry/records/intentions/guard-records.ts';
 import { intentionRecords } from '../../registry/records/intentions/intention.ts';
 import { distinct } from './callers.ts';
@@ -115,7 +115,7 @@ export class OwnRecords {
       if (!(await this.#commit({ compare: [isUnchanged(key, stored?.modRevision ?? 0)], success }, names))) return 0;
     }
     if (!isLast && !this.#isHeldBack) return 0;
-    return isEmpty ? undefined : sightingStepMs;
+    return isEmpty ? undefined : deniedStepMs;
   }
 
   async #commit(request: Partial<TxnRequest>, names: readonly string[]): Promise<boolean> {

@@ -6,7 +6,7 @@ import { isIPv4 } from 'node:net';
 import * as v from 'valibot';
 import { canonicalAddress, parseNetwork } from '../../common/host/network.ts';
 import * as field from '../../common/records/fields.ts';
-import type { Place } from '../../registry/records/intentions/guard-records.ts';
+import type { Endpoint } from '../../registry/records/intentions/guard-records.ts';
 
 export const defaultGuardSocket = '/run/rollcall-guard/guard.sock';
 /** The file beside the socket that says that an operator has opened the machine. */
@@ -46,7 +46,7 @@ const detour = v.object({
 });
 
 /** A firewall rule for some endpoints of one service. */
-const door = v.object({
+const firewallRule = v.object({
   /** Refused callers are reported under this number. Doors may share it. */
   id: whole(0, idMax),
   isEnforced: v.boolean(),
@@ -68,7 +68,7 @@ const door = v.object({
 /** All that the guard puts into the kernel. */
 const planSchema = v.object({
   /** The first that has a place decides. */
-  doors: v.array(door),
+  doors: v.array(firewallRule),
   /** Places that are open although a door has their port. */
   spared: endpoints,
   /** The ports of this machine whose programs take no UDP. Any client may get such a port for its own datagrams. */
@@ -81,7 +81,7 @@ const planSchema = v.object({
   stamped: networks,
 });
 
-export type Door = field.Value<typeof door>;
+export type FirewallRule = field.Value<typeof firewallRule>;
 export type Detour = field.Value<typeof detour>;
 export type Plan = field.Value<typeof planSchema>;
 
@@ -90,13 +90,13 @@ export const emptyPlan: Plan = { doors: [], spared: [], tcpOnly: [], probers: []
 /** A user of this machine, or the source address of a packet. */
 export type Sender = number | string;
 
-export const knockSchema = v.object({
+export const deniedPacket = v.object({
   door: v.number(),
   /** Absent if the kernel had no room to note who it was. */
   sender: field.omittable(v.union([v.number(), v.string()])),
   ageMs: v.number(),
 });
-export type Knock = field.Value<typeof knockSchema>;
+export type DeniedPacket = field.Value<typeof deniedPacket>;
 
 /** A port of this machine that has no door, and to which NAT leads packets that have passed one. 0 stands for another address. */
 export const leadSchema = v.object({
@@ -122,7 +122,7 @@ export const guardStatusSchema = v.object({
   /** What it cannot do on this machine. Unlike a problem, that does not keep the host from confirming intentions. */
   limitation: field.optionalString,
   /** Those since the last status, and perhaps earlier ones. */
-  knocks: v.array(knockSchema),
+  knocks: v.array(deniedPacket),
 });
 export type GuardStatus = field.Value<typeof guardStatusSchema>;
 
@@ -136,15 +136,15 @@ export function digestOf(value: unknown): string {
 }
 
 /** The kinds of sightings that the source address of a packet can be. Each kind has doors of its own. */
-export const doorKinds = ['address', 'aside', 'container'] as const;
-export type DoorKind = (typeof doorKinds)[number];
+export const ruleKinds = ['address', 'aside', 'container'] as const;
+export type RuleKind = (typeof ruleKinds)[number];
 
-export function doorId(service: string, kind: DoorKind, isEnforced: boolean): number {
+export function ruleId(service: string, kind: RuleKind, isEnforced: boolean): number {
   return Number.parseInt(digestOf([service, kind, isEnforced]).slice(0, 8), 16);
 }
 
-export function placesOf(places: readonly Place[]): Place[] {
-  const byText = new Map(places.map(({ address, port }) => [placeText({ address, port }), { address, port }]));
+export function distinctEndpoints(places: readonly Endpoint[]): Endpoint[] {
+  const byText = new Map(places.map(({ address, port }) => [endpointText({ address, port }), { address, port }]));
   return [...byText.keys()].sort().map((text) => byText.get(text)!);
 }
 
@@ -152,7 +152,7 @@ export function tokenOf(service: string): number {
   return Number.parseInt(digestOf(service).slice(0, 7), 16) + 1;
 }
 
-export function placeText({ address, port }: Place): string {
+export function endpointText({ address, port }: Endpoint): string {
   return `${address} ${port}`;
 }
 

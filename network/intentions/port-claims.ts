@@ -2,7 +2,7 @@
 // agent can register any port, so a later registration must neither open nor close that of another. Pure.
 
 import { grouped } from '../../common/runtime/grouped.ts';
-import type { Place } from '../../registry/records/intentions/guard-records.ts';
+import type { Endpoint } from '../../registry/records/intentions/guard-records.ts';
 
 export const lingerMs = 10 * 60_000;
 /** Beyond it, the oldest claims of deregistered services end early. Those of services with an intention go last. */
@@ -21,7 +21,7 @@ export interface Offer {
   readonly isAside?: true;
 }
 
-export interface Claim extends Offer, Place {
+export interface Claim extends Offer, Endpoint {
   /** The address is that of a container. */
   readonly isInner: boolean;
   /** It arrived while another service was using the port, and waits until nobody else has a right to it. */

@@ -11,7 +11,7 @@ import { canonicalAddress } from '../../common/host/network.ts';
 import { runTool } from '../../common/host/run-tool.ts';
 import { loadKernelTcp, peerUser } from '../../common/port/listener/kernel-tcp.ts';
 import { isMarkedHere, markName } from '../../common/port/listener/port-marks.ts';
-import type { Place } from '../../registry/records/intentions/guard-records.ts';
+import type { Endpoint } from '../../registry/records/intentions/guard-records.ts';
 import { findAccount, userIdOf } from './accounts.ts';
 import { type CallerSetting, distinct, type ResolvedCaller } from './callers.ts';
 import { readKernelId } from './guard-socket.ts';
@@ -53,7 +53,7 @@ export class RealMachine extends RealInterfaces implements IntentionsMachine {
     ]);
   }
 
-  async serverAt({ address, port }: Place): Promise<number | undefined> {
+  async serverAt({ address, port }: Endpoint): Promise<number | undefined> {
     const host = { '0.0.0.0': '127.0.0.1', '::': '::1' }[address] ?? address;
     const socket = connect({ host, port }).on('error', () => {});
     try {
@@ -102,13 +102,13 @@ export class RealMachine extends RealInterfaces implements IntentionsMachine {
   }
 
   /** Any user can make the mark of a port, so only those of trusted users count. */
-  async ownPlaces(): Promise<Place[]> {
+  async ownPlaces(): Promise<Endpoint[]> {
     await loadKernelTcp();
     const sockets = await readFile('/proc/self/net/unix', 'latin1');
     const marks = distinct(
       Array.from(sockets.matchAll(/@rollcall port ([\da-f.:]{1,45} \d{1,5}) /g), ([, place]) => place!),
     );
-    const places: Place[] = [];
+    const places: Endpoint[] = [];
     for (const [at, mark] of marks.entries()) {
       const [host = '', digits] = mark.split(' ');
       const [address, port] = [canonicalAddress(host), Number(digits)];

@@ -2,12 +2,20 @@
 
 import { memberTest } from '../../common/host/network.ts';
 import { grouped } from '../../common/runtime/grouped.ts';
-import { isAdmittedAt, type Place, placeKey } from '../../registry/records/intentions/guard-records.ts';
+import { type Endpoint, endpointKey, isAdmittedAt } from '../../registry/records/intentions/guard-records.ts';
 import { distinct, programsOf } from './callers.ts';
 import { gapsOf, heldTest } from './gaps.ts';
 import { ownerAt } from './listeners.ts';
 import type { KnownCaller, KnownService, MachineFacts } from './make-plan.ts';
-import { type Door, type DoorKind, doorId, everybody, placesOf, placeText, tokenOf } from './plan.ts';
+import {
+  distinctEndpoints,
+  endpointText,
+  everybody,
+  type FirewallRule,
+  type RuleKind,
+  ruleId,
+  tokenOf,
+} from './plan.ts';
 import { type Claim, type Holders, offerText } from './port-claims.ts';
 
 /** The revision of a destination that is no place in the cluster. No machine filters it. */
@@ -19,9 +27,9 @@ export function receiving(machine: MachineFacts, known: KnownService, holders: H
   const here = admissionOf(machine, known, [...machine.published, '127.0.0.1']);
   const { admittedAt, keptAt } = here;
   const own = new Map(
-    places.flatMap((it) => (it.node === machine.node && !machine.isOut ? [[placeText(it), it.revision]] : [])),
+    places.flatMap((it) => (it.node === machine.node && !machine.isOut ? [[endpointText(it), it.revision]] : [])),
   );
-  const revisionOf = (place: Place): number => own.get(placeText(place)) ?? unwritten;
+  const revisionOf = (place: Endpoint): number => own.get(endpointText(place)) ?? unwritten;
 
   // Another machine may have the former address of an instance by now.
   const isHeld = heldTest(machine);
@@ -35,24 +43,24 @@ export function receiving(machine: MachineFacts, known: KnownService, holders: H
   const detour = {
     token: tokenOf(service),
     machines: keptAt(unwritten).filter((address) => !isAdmittedAnywhere(address)),
-    id: doorId(service, 'aside', isEnforced),
+    id: ruleId(service, 'aside', isEnforced),
   };
   // The user who runs an instance has all that it serves anyway, and may check its health.
   const ownerOf = (claim: Claim): number | undefined => (claim.isInner ? undefined : ownerAt(machine.listeners, claim));
   // At a standby, the place leads to another machine, where its own programs have no special right.
   const isAway = (claim: Claim): boolean => !isHeld(claim.address);
   const door = (
-    kind: DoorKind,
+    kind: RuleKind,
     first: Claim,
-    { places = [], ports = [] }: Partial<Pick<Door, 'places' | 'ports'>>,
-  ): Door => {
+    { places = [], ports = [] }: Partial<Pick<FirewallRule, 'places' | 'ports'>>,
+  ): FirewallRule => {
     const isElsewhere = places.length > 0 && isAway(first);
     const { sourcesAt, users } = isElsewhere ? admissionOf(machine, known, machine.published) : here;
     return {
-      id: doorId(service, kind, isEnforced),
+      id: ruleId(service, kind, isEnforced),
       isEnforced,
       isRemote: false,
-      places: placesOf(places),
+      places: distinctEndpoints(places),
       ports: distinct(ports),
       sources: sourcesAt(kind === 'address' ? revisionOf(first) : unwritten),
       kept: known.isUnread ? everybody : kind === 'address' ? keptAt(revisionOf(first)) : [],
@@ -68,7 +76,7 @@ export function receiving(machine: MachineFacts, known: KnownService, holders: H
   // A machine that filters one place filters all older ones, so places with as many machines have the same.
   const ofPlaces = alike(
     placed,
-    (claim) => `${ownerHere(claim)} ${own.has(placeText(claim))} ${admittedAt(revisionOf(claim)).length}`,
+    (claim) => `${ownerHere(claim)} ${own.has(endpointText(claim))} ${admittedAt(revisionOf(claim)).length}`,
   );
   const ofPorts = [...holders.ofPorts.values()].filter((claim) => claim.service === service);
   const aside = held.filter(({ isAside }) => isAside);
@@ -77,10 +85,10 @@ export function receiving(machine: MachineFacts, known: KnownService, holders: H
     ...alike(aside, ownerHere).map((claims) => door('aside', claims[0]!, { places: claims })),
     ...alike(ofPorts, ownerOf).map((claims) => door('aside', claims[0]!, { ports: claims.map(({ port }) => port) })),
   ];
-  const keyOf = (claim: Claim): string => placeKey(service, machine.node, claim);
+  const keyOf = (claim: Claim): string => endpointKey(service, machine.node, claim);
   const { reported, sound } = gapsOf(machine, known, holders);
   const offered = new Set([...sound, ...(isEnforced ? machine.tolerated : [])]);
-  const guarded = registered.filter((it) => own.has(placeText(it)) && offered.has(offerText(it)));
+  const guarded = registered.filter((it) => own.has(endpointText(it)) && offered.has(offerText(it)));
   const unfiltered = new Set(placed.flatMap((it) => (isEnforced && keptAt(revisionOf(it)).length > 0 ? it.port : [])));
   return {
     service,
@@ -89,7 +97,7 @@ export function receiving(machine: MachineFacts, known: KnownService, holders: H
     standbyKeys: placed.filter(isAway).map(keyOf),
     guarded: guarded.map(offerText),
     awaited: guarded.filter(({ port }) => unfiltered.has(port)).map(offerText),
-    lingering: registered.filter((it) => it.goneMs !== undefined && own.has(placeText(it))).map(offerText),
+    lingering: registered.filter((it) => it.goneMs !== undefined && own.has(endpointText(it))).map(offerText),
     sound,
     reported,
   };
@@ -119,10 +127,10 @@ function admissionOf(
 
 /** These ports at the addresses of the machine for which nobody has a claim. */
 function atOtherAddresses(machine: MachineFacts, claims: readonly Claim[]): Claim[] {
-  const taken = new Set(machine.claims.filter((it) => claims.some(({ port }) => port === it.port)).map(placeText));
+  const taken = new Set(machine.claims.filter((it) => claims.some(({ port }) => port === it.port)).map(endpointText));
   return claims
     .flatMap((claim) => machine.outward.map((address) => ({ ...claim, address })))
-    .filter((claim) => !taken.has(placeText(claim)) && !isReserved(machine, claim));
+    .filter((claim) => !taken.has(endpointText(claim)) && !isReserved(machine, claim));
 }
 
 export function isReserved({ reserved }: MachineFacts, claim: Claim): boolean {

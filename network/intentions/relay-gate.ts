@@ -5,7 +5,7 @@
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { Source } from '../../registry/catalog/source.ts';
 import { Gate } from './gate.ts';
-import { type Door, doorId, doorKinds, type Plan } from './plan.ts';
+import { type FirewallRule, type Plan, ruleId, ruleKinds } from './plan.ts';
 
 /** No command waits for this gate, so it looks often on a machine that has a guard. */
 const pollMs = { guarded: 50, otherwise: 1_000 } as const;
@@ -58,15 +58,15 @@ export class RelayGate {
     if (version !== this.#version) {
       const plan = planVersion === '' ? undefined : await machine.readPlan();
       const facts = { addresses: machine.addresses(), callers: [], innerAddresses: [], probers: [], published: [] };
-      const view = { machine: facts, intentions: new Map(), serviceOf: (door: Door) => this.#serviceOf(door) };
+      const view = { machine: facts, intentions: new Map(), serviceOf: (door: FirewallRule) => this.#serviceOf(door) };
       this.gate.set(plan?.trusted.includes(machine.user) ? { ...view, plan } : undefined);
       this.#version = version;
     }
     return planVersion === '' ? pollMs.otherwise : pollMs.guarded;
   }
 
-  #serviceOf({ id, isEnforced }: Door): string {
-    const has = (service: string): boolean => doorKinds.some((kind) => doorId(service, kind, isEnforced) === id);
+  #serviceOf({ id, isEnforced }: FirewallRule): string {
+    const has = (service: string): boolean => ruleKinds.some((kind) => ruleId(service, kind, isEnforced) === id);
     return [...this.#options.registry.home.catalog.routing.intentions.byLabel.keys()].find(has) ?? 'SERVICE';
   }
 }

@@ -8,15 +8,15 @@ import {
   type Confirmation,
   callerRecords,
   type DeclaredCaller,
+  type DeniedCaller,
+  deniedKeptMs,
+  type Endpoint,
   type GuardReport,
   guardEndpointRecords,
   guardReportRecords,
   isAdmittedAt,
   noNode,
-  type Place,
-  parsePlaceName,
-  type Sighting,
-  sightingKeptMs,
+  parseEndpointName,
   standbyValue,
 } from '../../registry/records/intentions/guard-records.ts';
 import type { Intention, StoredIntention } from '../../registry/records/intentions/intention.ts';
@@ -28,12 +28,12 @@ interface Stored {
 
 export interface GuardRecords {
   readonly callers: readonly (CallerRecord & Stored & { readonly name: string })[];
-  readonly places: readonly (Place & Stored & { readonly service: string; readonly isStandby?: boolean })[];
+  readonly places: readonly (Endpoint & Stored & { readonly service: string; readonly isStandby?: boolean })[];
   /** By node. */
   readonly reports: ReadonlyMap<string, GuardReport>;
 }
 
-export interface RefusedCaller extends Sighting {
+export interface RefusedCaller extends DeniedCaller {
   /** The host that has seen it. */
   readonly node: string;
 }
@@ -60,7 +60,7 @@ export function guardRecordsOf(kvs: readonly KeyValue[]): GuardRecords {
       revision: kv.modRevision,
     })),
     places: below(guardEndpointRecords.prefix).flatMap(({ first: service, kv, second }) => {
-      const place = parsePlaceName(second);
+      const place = parseEndpointName(second);
       const facts = { service, revision: kv.createRevision, isStandby: String(kv.value) === standbyValue };
       return place === undefined || place.node === noNode ? [] : { ...place, ...facts };
     }),
@@ -95,7 +95,7 @@ export function refusedCallers(
 ): RefusedCaller[] {
   const passes = admissionTest(records, service, intention);
   return [...records.reports].flatMap(([node, report]) => {
-    const recent = report.seen.filter((seen) => seen.service === service && nowMs - seen.lastMs < sightingKeptMs);
+    const recent = report.seen.filter((seen) => seen.service === service && nowMs - seen.lastMs < deniedKeptMs);
     return recent.map((seen) => ({ ...seen, node })).filter((seen) => !passes(seen));
   });
 }
@@ -129,7 +129,7 @@ export function admissionTest(
 /** The names of the callers that list this user or container. */
 export function callersOf(
   declared: readonly DeclaredCaller[],
-  { kind, who }: Pick<Sighting, 'kind' | 'who'>,
+  { kind, who }: Pick<DeniedCaller, 'kind' | 'who'>,
 ): string[] {
   const has = ({ containers, users }: DeclaredCaller): boolean =>
     kind === 'user' ? users.includes(Number(who)) : kind !== 'check' && containers.includes(who);

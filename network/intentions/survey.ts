@@ -9,7 +9,7 @@ import { withDeadline } from '../../common/runtime/at-most.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { MemberListRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import type { Place } from '../../registry/records/intentions/guard-records.ts';
+import type { Endpoint } from '../../registry/records/intentions/guard-records.ts';
 import { distinct, type ResolvedCaller } from './callers.ts';
 import type { Listener } from './listeners.ts';
 import { ownAddressTest } from './verdict.ts';
@@ -30,13 +30,13 @@ export interface SurveyedMachine {
   lookup(name: string): Promise<readonly string[]>;
   listeners(ports: ReadonlySet<number>): Promise<readonly Listener[]>;
   /** See `PortOwners`. */
-  serverAt?(place: Place): Promise<number | undefined>;
+  serverAt?(place: Endpoint): Promise<number | undefined>;
   /** Where the processes of Rollcall listen. An empty address stands for all. */
-  ownPlaces(): Promise<readonly Place[]>;
+  ownPlaces(): Promise<readonly Endpoint[]>;
 }
 
 export interface SurveyFacts extends MachineAddresses {
-  readonly ownPlaces: readonly Place[];
+  readonly ownPlaces: readonly Endpoint[];
   readonly resolved: readonly (readonly [name: string, addresses: readonly string[]])[];
   /** The client and peer ports of the core nodes. Undefined until they have been read. */
   readonly cores?: readonly { readonly host: string; readonly port: number }[];

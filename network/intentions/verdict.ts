@@ -2,17 +2,17 @@
 // their one spelling. Pure.
 
 import { memberTest } from '../../common/host/network.ts';
-import type { Place } from '../../registry/records/intentions/guard-records.ts';
-import { type Door, type Plan, placeText, type Sender } from './plan.ts';
+import type { Endpoint } from '../../registry/records/intentions/guard-records.ts';
+import { endpointText, type FirewallRule, type Plan, type Sender } from './plan.ts';
 
 export class Verdicts {
   readonly #plan: Plan;
   readonly #isOwn: (address: string) => boolean;
   /** Undefined for a place that is spared. */
-  readonly #byPlace = new Map<string, Door | undefined>();
+  readonly #byPlace = new Map<string, FirewallRule | undefined>();
   /** Undefined for a port that only places have. */
-  readonly #byPort = new Map<number, Door | undefined>();
-  readonly #sources = new Map<Door, (address: string) => boolean>();
+  readonly #byPort = new Map<number, FirewallRule | undefined>();
+  readonly #sources = new Map<FirewallRule, (address: string) => boolean>();
 
   /** `addresses` are those of the machine. */
   constructor(plan: Plan, addresses: readonly string[]) {
@@ -20,12 +20,12 @@ export class Verdicts {
     this.#isOwn = ownAddressTest(addresses);
     for (const door of plan.doors.toReversed()) {
       for (const place of door.places) {
-        this.#byPlace.set(placeText(place), door);
+        this.#byPlace.set(endpointText(place), door);
         this.#byPort.set(place.port, this.#byPort.get(place.port));
       }
       for (const port of door.ports) this.#byPort.set(port, door);
     }
-    for (const place of plan.spared) this.#byPlace.set(placeText(place), undefined);
+    for (const place of plan.spared) this.#byPlace.set(endpointText(place), undefined);
   }
 
   /** Whether a door has this port at any address. */
@@ -33,21 +33,21 @@ export class Verdicts {
     return this.#byPort.has(port);
   }
 
-  doorAt(place: Place): Door | undefined {
-    const text = placeText(place);
+  doorAt(place: Endpoint): FirewallRule | undefined {
+    const text = endpointText(place);
     if (this.#byPlace.has(text)) return this.#byPlace.get(text);
     return this.#isOwn(place.address) ? this.#byPort.get(place.port) : undefined;
   }
 
   /** Whether the door itself lists the sender. */
-  admits(door: Door, sender: Sender): boolean {
+  admits(door: FirewallRule, sender: Sender): boolean {
     if (typeof sender === 'number') return door.users?.includes(sender) ?? true;
     if (!this.#sources.has(door)) this.#sources.set(door, memberTest(door.sources));
     return this.#sources.get(door)!(sender);
   }
 
   /** The door that keeps the sender out, or would if it were enforced. NAT leads from `dialed` to `reached`. */
-  refusal(sender: Sender, dialed: Place, reached = dialed): Door | undefined {
+  refusal(sender: Sender, dialed: Endpoint, reached = dialed): FirewallRule | undefined {
     if (typeof sender === 'number' && this.#plan.trusted.includes(sender)) return undefined;
     const first = this.doorAt(dialed);
     const before = first && !this.admits(first, sender) ? first : undefined;

@@ -8,8 +8,7 @@ import { isLoopback } from '../../common/config/host-port.ts';
 import { unmappedAddress } from '../../common/host/address-octets.ts';
 import { virtualBridge } from '../../common/host/host-network.ts';
 import { firstNames } from '../../common/printable-text.ts';
-import type { VirtualRange } from './range.ts';
-import { Block, parseRange } from './range.ts';
+import { Block, parseRange, type VirtualRange } from './range.ts';
 
 /** What the proxy sends to a client of the range's test address. */
 export const testGreeting = 'rollcall\n';

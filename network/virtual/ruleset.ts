@@ -2,7 +2,7 @@
 // `nft list ruleset`, so use only what every nft from 0.9.8 on can print and read again. Pure.
 
 import { createHash } from 'node:crypto';
-import type { Place } from '../../registry/records/intentions/guard-records.ts';
+import type { Endpoint } from '../../registry/records/intentions/guard-records.ts';
 import { deleteTable } from '../nft/script.ts';
 import type { Setup } from './machine-setup.ts';
 
@@ -17,7 +17,7 @@ const connectionsMax = 65_536;
 /** These versions read the elements of all tables for any listing, so large maps would stall the guard. */
 const slowNft = { versions: /\bv(0\.|1\.0\.[01]\b)/, connectionsMax: 4_096 } as const;
 
-export interface Ruleset {
+export interface NatRuleset {
   /** The input of `nft -f`, which replaces the table. */
   readonly script: string;
   /** An empty chain that is named after a digest of the rest. */
@@ -34,9 +34,9 @@ export interface Abilities {
 
 /** One connection: its client as the proxy sees that, and both ends as the client sees them. */
 export interface Ends {
-  readonly seen: Place;
-  readonly client: Place;
-  readonly dialed: Place;
+  readonly seen: Endpoint;
+  readonly client: Endpoint;
+  readonly dialed: Endpoint;
 }
 
 /** Addresses and ports have separate maps, because nft before 1.0.6 prints only half of a joined value. */
@@ -123,7 +123,7 @@ export function memoryScript(all: readonly Ends[], nftVersion: string): string {
 
 export const withoutMemory = `flush set ${table} ${lately}\n${maps.map(({ name }) => `flush map ${table} ${name}\n`).join('')}`;
 
-export function rulesetOf(setup: Setup, { isBasic = false, nftVersion = '' }: Abilities = {}): Ruleset {
+export function rulesetOf(setup: Setup, { isBasic = false, nftVersion = '' }: Abilities = {}): NatRuleset {
   const { interfaces, port, range, users } = setup;
   const { gateway } = range;
   const redirect = `ip daddr ${range} meta l4proto tcp dnat to ${gateway}:${port}`;

@@ -3,13 +3,11 @@
 
 import { secondLastLinkIndex } from '../../common/config/hidden-links.ts';
 import { virtualBridge } from '../../common/host/host-network.ts';
-import type { Command } from '../../common/host/run-tool.ts';
-import { words } from '../../common/host/run-tool.ts';
+import { type Command, words } from '../../common/host/run-tool.ts';
 import { shellWord } from '../../common/shell-word.ts';
 import { loadCommand } from '../nft/nft.ts';
 import { bridgeCommands } from './bridge.ts';
-import type { Setup } from './machine-setup.ts';
-import { aliasOf, ledgerPrefix } from './machine-setup.ts';
+import { aliasOf, ledgerPrefix, type Setup } from './machine-setup.ts';
 import { type Abilities, rulesetOf, withoutTable } from './ruleset.ts';
 
 /** No ordinary user can listen on it while the host is stopped. */

@@ -4,7 +4,7 @@
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { ListedTable } from '../nft/nft.ts';
 import type { Setup } from './machine-setup.ts';
-import { type Ruleset, rulesetOf, table, withoutTable } from './ruleset.ts';
+import { type NatRuleset, rulesetOf, table, withoutTable } from './ruleset.ts';
 
 /** For a change that the monitor has missed. */
 const auditMs = 30_000;
@@ -80,7 +80,7 @@ export class TableRepair {
   }
 
   /** Resolves with whether the table may be new. A firewall that was saved with it brings its rules back, but not its memory. */
-  async #ensure({ marker, ruleCount, script }: Ruleset, isTouched: boolean): Promise<boolean> {
+  async #ensure({ marker, ruleCount, script }: NatRuleset, isTouched: boolean): Promise<boolean> {
     const machine = this.#machine;
     if (await machine.hasChain(table, marker)) {
       if (!isTouched) return false;

@@ -6,7 +6,7 @@ import { readFile } from 'node:fs/promises';
 import { socketTablePlace } from '../../common/host/address-octets.ts';
 import { runTool, words } from '../../common/host/run-tool.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
-import type { Place } from '../../registry/records/intentions/guard-records.ts';
+import type { Endpoint } from '../../registry/records/intentions/guard-records.ts';
 import { loadScript } from '../nft/nft.ts';
 import type { Setup } from './machine-setup.ts';
 import { type Ends, memoryScript, withoutMemory } from './ruleset.ts';
@@ -17,8 +17,8 @@ const deletionsMax = 500;
 const ignoredStates: readonly string[] = ['06', '0A'];
 
 export interface OpenSocket {
-  readonly local: Place;
-  readonly peer: Place;
+  readonly local: Endpoint;
+  readonly peer: Endpoint;
 }
 
 /** For a table with the full rules. `nftVersion` is the output of `nft --version`. */
@@ -35,7 +35,7 @@ export async function restoreTranslations(setup: Setup, nftVersion: string): Pro
 
 /** `own` are the sockets of the machine, and `others` those of its containers. */
 export function endsOf({ port, range }: Setup, own: readonly OpenSocket[], others: readonly OpenSocket[]): Ends[] {
-  const textOf = ({ address, port }: Place): string => `${address} ${port}`;
+  const textOf = ({ address, port }: Endpoint): string => `${address} ${port}`;
   const isOfProxy = ({ local }: OpenSocket): boolean => local.address === range.gateway && local.port === port;
   const clients = new Map(own.filter(isOfProxy).map(({ peer }) => [textOf(peer), [] as Ends[]]));
   const add = ({ local: client, peer: dialed }: OpenSocket, address: string): void => {

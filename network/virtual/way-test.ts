@@ -8,8 +8,7 @@ import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import type { FirewallRules } from '../nft/closed-chains.ts';
 import { listRuleset } from '../nft/nft.ts';
-import type { Setup } from './machine-setup.ts';
-import { overlapsOf, testGreeting, testLabel } from './machine-setup.ts';
+import { overlapsOf, type Setup, testGreeting, testLabel } from './machine-setup.ts';
 import { readLedger, readLinks, readRoutes, readSetup } from './network-tools.ts';
 
 /** What this machine has, and what happened on the way. */

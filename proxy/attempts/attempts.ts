@@ -1,14 +1,14 @@
 // The one loop that takes a client's request or connection to an instance, for every protocol. Each
-// event goes to next-step.ts, and `#advance` carries out the step. A protocol (work.ts) only opens legs
-// and says what may be repeated. deadlines.ts keeps the time limits, and journey.ts what has happened.
+// event goes to next-step.ts, and `#advance` carries out the step. A protocol (work.ts) only opens attempts
+// and says what may be repeated. deadlines.ts keeps the time limits, and history.ts what has happened.
 
 import type { Timer } from '../../common/runtime/clock.ts';
 import { waitUntil } from '../../common/runtime/wait.ts';
 import type { Verdict } from '../../network/intentions/gate.ts';
+import { type Attempt, type AttemptOwner, type Loss, newAttempt } from './attempt.ts';
 import { Candidates } from './candidates.ts';
 import { Deadlines, type TimedLoop } from './deadlines.ts';
-import { Journey, type SavedWork } from './journey.ts';
-import { type Leg, type LegOwner, type Loss, newLeg } from './leg.ts';
+import { History, type SavedWork } from './history.ts';
 import type { Limits } from './limits.ts';
 import { type Event, type NoRoom, nextStep, type Opening, type TimedEvent } from './next-step.ts';
 import { Terms } from './terms.ts';
@@ -18,11 +18,11 @@ import type { AttemptsContext, Failure, Plan, Target, Work } from './work.ts';
 const newcomerMs = 3_000;
 const allowed: Verdict = { kind: 'allow' };
 
-export class Attempts implements LegOwner, TimedLoop {
+export class Attempts implements AttemptOwner, TimedLoop {
   readonly #context: AttemptsContext;
   readonly #work: Work;
   readonly #plan: Plan;
-  readonly #journey: Readonly<Journey>;
+  readonly #history: Readonly<History>;
   readonly #terms: Terms;
   readonly #deadlines: Deadlines;
   #candidates: Candidates;
@@ -35,14 +35,14 @@ export class Attempts implements LegOwner, TimedLoop {
     this.#context = context;
     this.#work = work;
     this.#plan = plan;
-    this.#journey = new Journey(context.clock, plan);
+    this.#history = new History(context.clock, plan);
     this.#terms = new Terms(context.balancer, plan);
     this.#deadlines = new Deadlines(context, work, this);
     this.#candidates = new Candidates(context, plan);
   }
 
-  get legs(): readonly Leg[] {
-    return this.#journey.legs;
+  get active(): readonly Attempt[] {
+    return this.#history.active;
   }
 
   get target(): Target {
@@ -54,7 +54,7 @@ export class Attempts implements LegOwner, TimedLoop {
   }
 
   get isAnswered(): boolean {
-    return this.#journey.isAnswered;
+    return this.#history.isAnswered;
   }
 
   start(): void {
@@ -64,22 +64,22 @@ export class Attempts implements LegOwner, TimedLoop {
     });
   }
 
-  /** Instead of `start`: continues the work of an earlier process, on the leg that is returned. */
-  resume(saved: SavedWork, { isHeard = false } = {}): Leg {
-    const attempt = saved.instance && this.#context.balancer.adopt(saved.instance, saved.place.host);
-    attempt?.countAsRequest(this.#work.isRequest);
-    const leg = newLeg(this, { ...saved, attempt });
-    leg.resume(saved, isHeard);
-    this.#journey.resume(saved, leg);
-    // The protocol must have the leg before that can end.
+  /** Instead of `start`: continues the work of an earlier process, on the attempt that is returned. */
+  resume(saved: SavedWork, { isHeard = false } = {}): Attempt {
+    const assignment = saved.instance && this.#context.balancer.adopt(saved.instance, saved.place.host);
+    assignment?.countAsRequest(this.#work.isRequest);
+    const attempt = newAttempt(this, { ...saved, assignment });
+    attempt.resume(saved, isHeard);
+    this.#history.resume(saved, attempt);
+    // The protocol must have the attempt before that can end.
     queueMicrotask(() => this.askGate());
     this.#enter(true, () => {});
-    return leg;
+    return attempt;
   }
 
-  /** The work on this leg. The caller ends it in this process. */
-  save(leg?: Leg): SavedWork {
-    return { ...this.#journey.save(this.#work.record(), leg), target: this.target };
+  /** The work on this attempt. The caller ends it in this process. */
+  save(attempt?: Attempt): SavedWork {
+    return { ...this.#history.save(this.#work.record(), attempt), target: this.target };
   }
 
   /** Takes the sockets of the work, and calls `next` when the resolver has an answer. The time limits run from then on. */
@@ -95,7 +95,7 @@ export class Attempts implements LegOwner, TimedLoop {
       leaveGate?.();
     };
     const known = (): void => {
-      if (this.#journey.isOver) return;
+      if (this.#history.isOver) return;
       this.#terms.begin();
       this.#deadlines.start();
       next();
@@ -106,7 +106,7 @@ export class Attempts implements LegOwner, TimedLoop {
   }
 
   #begin(): void {
-    if (this.#journey.isOver) return;
+    if (this.#history.isOver) return;
     const { queues } = this.#context.balancer;
     if (!queues.isEmpty) queues.serve(this.#terms.queueName);
     const cause = this.#terms.takePlace();
@@ -141,59 +141,61 @@ export class Attempts implements LegOwner, TimedLoop {
     this.#queued = undefined;
   }
 
-  /** `subject` is the leg that the event is about. */
-  #advance(event: Event, subject?: Leg): void {
-    const step = nextStep(event, this.#work, this.#journey);
+  /** `subject` is the attempt that the event is about. */
+  #advance(event: Event, subject?: Attempt): void {
+    const step = nextStep(event, this.#work, this.#history);
     if (step.kind === 'give up') this.#giveUp(step.failure);
     else if (step.kind === 'end') this.lost(subject!, step.loss, step.cause);
     else if (step.kind !== 'wait') {
-      const leg = this.#choose(step, subject);
-      if (leg === undefined) this.#advance({ kind: 'no candidate', cause: event.kind === 'lost' ? event.cause : '' });
-      else if (!this.#open(leg)) this.#advance(event, subject);
+      const attempt = this.#choose(step, subject);
+      if (attempt === undefined)
+        this.#advance({ kind: 'no candidate', cause: event.kind === 'lost' ? event.cause : '' });
+      else if (!this.#open(attempt)) this.#advance(event, subject);
       else if (event.kind === 'slow' || event.kind === 'late') this.#overtaken(subject!, step);
     } else if (step.for === 'container') void this.#awaitContainer();
     else if (step.for === 'room') this.#awaitRoom(step.noRoom, step.ms);
   }
 
-  /** Another leg has been opened, because this one took too long. */
-  #overtaken(leg: Leg, { kind, replaces }: Opening): void {
-    if (kind !== 'hedge') this.#candidates.passedOver(leg);
-    if (replaces === undefined) leg.attempt?.doubted({ waitedMs: leg.silentMs, isFirst: true });
-    else this.lost(leg, 'timeout', replaces);
+  /** Another attempt has been opened, because this one took too long. */
+  #overtaken(attempt: Attempt, { kind, replaces }: Opening): void {
+    if (kind !== 'hedge') this.#candidates.passedOver(attempt);
+    if (replaces === undefined) attempt.assignment?.doubted({ waitedMs: attempt.silentMs, isFirst: true });
+    else this.lost(attempt, 'timeout', replaces);
   }
 
-  #choose(step: Opening, lost: Leg | undefined): Leg | undefined {
+  #choose(step: Opening, lost: Attempt | undefined): Attempt | undefined {
     const candidate = this.#candidates.next(step, lost);
     if (candidate === undefined) return undefined;
-    const leg = newLeg(this, candidate);
-    leg.attempt?.countAsRequest(this.#work.isRequest);
-    this.#journey.opened(leg, step);
-    // A hedge whose first leg has ended is the client's only way.
-    if (step.kind === 'hedge') leg.attempt?.yieldsBy(() => leg === this.legs[1] && leg.lost('stale', 'no room'));
-    return leg;
+    const attempt = newAttempt(this, candidate);
+    attempt.assignment?.countAsRequest(this.#work.isRequest);
+    this.#history.opened(attempt, step);
+    // A hedge whose first attempt has ended is the client's only way.
+    if (step.kind === 'hedge')
+      attempt.assignment?.yieldsBy(() => attempt === this.active[1] && attempt.lost('stale', 'no room'));
+    return attempt;
   }
 
-  /** Returns false if an intention denies the leg. That is no evidence against the instance, and another one may be open. */
-  #open(leg: Leg): boolean {
-    const verdict = this.#verdictOn(leg, { mayTry: this.#journey.mayTry, mayWait: true });
-    if (verdict.kind === 'deny') this.#end(leg);
-    else if (verdict.kind !== 'wait') this.#work.open(leg);
+  /** Returns false if an intention denies the attempt. That is no evidence against the instance, and another one may be open. */
+  #open(attempt: Attempt): boolean {
+    const verdict = this.#verdictOn(attempt, { mayTry: this.#history.mayTry, mayWait: true });
+    if (verdict.kind === 'deny') this.#end(attempt);
+    else if (verdict.kind !== 'wait') this.#work.open(attempt);
     else {
       void verdict.address.then((address) => {
-        if (address === undefined) leg.lost('broken', `${leg.host} has no address`);
-        else leg.resolved(address);
-        if (this.legs.includes(leg) && !this.#open(leg)) this.#goOnWithout(leg, 'denied', '');
+        if (address === undefined) attempt.lost('broken', `${attempt.host} has no address`);
+        else attempt.resolved(address);
+        if (this.active.includes(attempt) && !this.#open(attempt)) this.#goOnWithout(attempt, 'denied', '');
       });
     }
     return verdict.kind !== 'deny';
   }
 
-  #verdictOn(leg: Leg, { mayTry = false, mayWait = false }): Verdict {
-    const [{ sender }, { attempt, isStandIn }] = [this.#plan, leg];
-    const question = { sender, place: leg, instance: attempt?.instance, isStandIn, mayTry, mayWait };
+  #verdictOn(attempt: Attempt, { mayTry = false, mayWait = false }): Verdict {
+    const [{ sender }, { assignment, isStandIn }] = [this.#plan, attempt];
+    const question = { sender, place: attempt, instance: assignment?.instance, isStandIn, mayTry, mayWait };
     const verdict = this.#context.gate?.judge(question) ?? allowed;
-    leg.setTrial(verdict.kind === 'try');
-    if (verdict.kind === 'deny') this.#journey.denied(verdict);
+    attempt.setTrial(verdict.kind === 'try');
+    if (verdict.kind === 'deny') this.#history.denied(verdict);
     return verdict;
   }
 
@@ -201,17 +203,17 @@ export class Attempts implements LegOwner, TimedLoop {
     const [{ clock, gate }, { sender }] = [this.#context, this.#plan];
     const isMet = (): boolean => !gate!.isUnknown(sender);
     const isReported = await waitUntil(clock, { isMet, changes: gate!.onChange, timeoutMs: newcomerMs });
-    if (this.#journey.isOver) return;
-    if (!isReported) return this.abort({ kind: 'denied', cause: this.#journey.denial!.cause });
-    this.#journey.startOver();
+    if (this.#history.isOver) return;
+    if (!isReported) return this.abort({ kind: 'denied', cause: this.#history.denial!.cause });
+    this.#history.startOver();
     this.#candidates = new Candidates(this.#context, this.#plan, this.target);
     this.#begin();
   }
 
   /** Ends the work if an intention denies it now. */
   askGate(): void {
-    for (const leg of this.legs) {
-      const verdict = this.legs.includes(leg) ? this.#verdictOn(leg, { mayTry: leg.isOnTrial }) : allowed;
+    for (const attempt of this.active) {
+      const verdict = this.active.includes(attempt) ? this.#verdictOn(attempt, { mayTry: attempt.isOnTrial }) : allowed;
       if (verdict.kind === 'deny') this.abort({ kind: 'denied', cause: verdict.cause });
     }
   }
@@ -225,71 +227,71 @@ export class Attempts implements LegOwner, TimedLoop {
     return this.#terms.hasRoom;
   }
 
-  overdue(event: TimedEvent, leg: Leg): void {
-    this.#advance(event, leg);
+  overdue(event: TimedEvent, attempt: Attempt): void {
+    this.#advance(event, attempt);
   }
 
-  lost(leg: Leg, given: Loss, cause: string): boolean {
-    if (!this.legs.includes(leg)) return false;
+  lost(attempt: Attempt, given: Loss, cause: string): boolean {
+    if (!this.active.includes(attempt)) return false;
     // A guard drops the SYN of a stranger, so any other loss on trial is the fault of the instance.
-    const isDropped = leg.isOnTrial && !leg.isConnected && given === 'timeout';
-    if (isDropped) this.#journey.trialDropped();
-    const loss = isDropped && this.#verdictOn(leg, {}).kind === 'deny' ? 'denied' : given;
-    leg.blame(loss, cause);
-    this.#end(leg);
-    this.#goOnWithout(leg, loss, cause);
+    const isDropped = attempt.isOnTrial && !attempt.isConnected && given === 'timeout';
+    if (isDropped) this.#history.trialDropped();
+    const loss = isDropped && this.#verdictOn(attempt, {}).kind === 'deny' ? 'denied' : given;
+    attempt.blame(loss, cause);
+    this.#end(attempt);
+    this.#goOnWithout(attempt, loss, cause);
     return true;
   }
 
-  #goOnWithout(leg: Leg, loss: Loss, cause: string): void {
-    const wasDelivered = this.#journey.lost(leg, loss, cause);
-    this.#advance({ kind: 'lost', loss, wasDelivered, wasHeard: leg.isHeard, cause }, leg);
+  #goOnWithout(attempt: Attempt, loss: Loss, cause: string): void {
+    const wasDelivered = this.#history.lost(attempt, loss, cause);
+    this.#advance({ kind: 'lost', loss, wasDelivered, wasHeard: attempt.isHeard, cause }, attempt);
   }
 
   /** Ends a hedge that has an error. Errors are fast, and would fail requests that the first instance serves. */
-  discards(leg: Leg, httpStatus: number): boolean {
-    if (httpStatus < 400 || leg !== this.legs[1]) return false;
-    const first = this.legs[0]!;
+  discards(attempt: Attempt, httpStatus: number): boolean {
+    if (httpStatus < 400 || attempt !== this.active[1]) return false;
+    const first = this.active[0]!;
     // A 4xx is the answer of every instance, unless they differ. A frozen one gives no better answer either.
-    const mayDoBetter = this.#terms.mayAnswersDiffer && this.limits.hedgeMs > 0 && !first.attempt?.frozenMs;
+    const mayDoBetter = this.#terms.mayAnswersDiffer && this.limits.hedgeMs > 0 && !first.assignment?.frozenMs;
     if (httpStatus < 500 && !mayDoBetter) return false;
     first.hedgeFailed();
-    if (httpStatus >= 500) leg.judged(`status ${httpStatus}`);
-    return this.lost(leg, 'stale', `status ${httpStatus}`);
+    if (httpStatus >= 500) attempt.judged(`status ${httpStatus}`);
+    return this.lost(attempt, 'stale', `status ${httpStatus}`);
   }
 
-  answered(leg: Leg): void {
-    if (leg !== this.legs[0] || this.legs.length > 1) {
-      this.#abandon(this.legs.filter((other) => other !== leg));
-      if (leg !== this.legs[0]) this.legs[0]?.attempt?.unserved();
+  answered(attempt: Attempt): void {
+    if (attempt !== this.active[0] || this.active.length > 1) {
+      this.#abandon(this.active.filter((other) => other !== attempt));
+      if (attempt !== this.active[0]) this.active[0]?.assignment?.unserved();
     }
-    this.#journey.answered(leg);
-    leg.attempt?.opened();
-    for (const other of this.legs) if (other !== leg) this.#end(other);
+    this.#history.answered(attempt);
+    attempt.assignment?.opened();
+    for (const other of this.active) if (other !== attempt) this.#end(other);
   }
 
   /** The work is over. `problem`: why, if that is not normal. */
   finish(problem?: string): void {
-    const journey = this.#journey;
-    if (journey.isOver) return;
-    journey.finished();
+    const history = this.#history;
+    if (history.isOver) return;
+    history.finished();
     this.#deadlines.stop();
     this.#leave?.();
     this.#leaveQueue();
     const { queues } = this.#context.balancer;
     if (!queues.isEmpty) queues.vacated(this.#terms.queueName);
-    this.#abandon(this.legs);
-    for (const leg of this.legs) {
-      if (leg.silentMs > 0 && (this.#isDue || this.#work.isOwed?.(leg))) leg.attempt?.unserved();
-      this.#end(leg);
+    this.#abandon(this.active);
+    for (const attempt of this.active) {
+      if (attempt.silentMs > 0 && (this.#isDue || this.#work.isOwed?.(attempt))) attempt.assignment?.unserved();
+      this.#end(attempt);
     }
-    this.#work.ended(journey.latest?.attempt?.instance.service ?? '');
-    if (!journey.isSaved) this.#context.accessLog?.write(journey.line(this.#work.record(), problem));
+    this.#work.ended(history.latest?.assignment?.instance.service ?? '');
+    if (!history.isSaved) this.#context.accessLog?.write(history.line(this.#work.record(), problem));
   }
 
   abort(failure: Failure): void {
     const { kind, cause, absence = 'unreachable' } = failure;
-    for (const leg of this.legs) this.#end(leg);
+    for (const attempt of this.active) this.#end(attempt);
     this.#work.abort(failure);
     this.finish(kind === 'no instance' ? `no instance: ${absence}${cause && `: ${cause}`}` : cause);
   }
@@ -298,7 +300,7 @@ export class Attempts implements LegOwner, TimedLoop {
     const { target, onRefusals } = this.#plan;
     if (failure.kind !== 'no instance' || !('service' in target)) this.abort(failure);
     else {
-      onRefusals?.(this.#journey.refusers);
+      onRefusals?.(this.#history.refusers);
       this.abort({ ...failure, absence: this.#context.balancer.absence(target) });
     }
   }
@@ -308,13 +310,13 @@ export class Attempts implements LegOwner, TimedLoop {
     return !this.isAnswered && this.#work.isRequest && !this.#work.isClientsTurn;
   }
 
-  #abandon(legs: readonly Leg[]): void {
+  #abandon(attempts: readonly Attempt[]): void {
     if (!this.#isDue) return;
-    for (const leg of legs) if (leg.isConnected) leg.attempt?.abandoned(leg.silentMs);
+    for (const attempt of attempts) if (attempt.isConnected) attempt.assignment?.abandoned(attempt.silentMs);
   }
 
-  #end(leg: Leg): void {
-    this.#journey.ended(leg);
-    leg.close();
+  #end(attempt: Attempt): void {
+    this.#history.ended(attempt);
+    attempt.close();
   }
 }

@@ -1,10 +1,10 @@
 // The instances that one request or connection may still try. It remembers which ones the work has
 // had, and asks the balancer for the next. next-step.ts decides where to look.
 
-import type { Attempt } from '../balance/attempt.ts';
+import type { Assignment } from '../balance/assignment.ts';
 import type { InstanceLoad } from '../balance/instance-load.ts';
 import { priorityValueMax } from '../balance/rotation.ts';
-import type { Candidate, Leg } from './leg.ts';
+import type { Attempt, Candidate } from './attempt.ts';
 import type { Among, Opening } from './next-step.ts';
 import type { AttemptsContext, Plan, Target } from './work.ts';
 
@@ -25,20 +25,20 @@ export class Candidates {
     this.target = target;
   }
 
-  passedOver({ attempt }: Leg): void {
-    this.#slow?.push(attempt?.load);
+  passedOver({ assignment }: Attempt): void {
+    this.#slow?.push(assignment?.load);
   }
 
-  /** `lost` is the leg whose end has led to the step. */
-  next({ among, isCharged }: Opening, lost: Leg | undefined): Candidate | undefined {
+  /** `lost` is the attempt whose end has led to the step. */
+  next({ among, isCharged }: Opening, lost: Attempt | undefined): Candidate | undefined {
     for (const each of among) {
-      const found = this.#among(each, isCharged, lost?.attempt);
+      const found = this.#among(each, isCharged, lost?.assignment);
       if (found !== undefined) return found;
     }
     return undefined;
   }
 
-  #among(among: Among, isCharged: boolean, lost: Attempt | undefined): Candidate | undefined {
+  #among(among: Among, isCharged: boolean, lost: Assignment | undefined): Candidate | undefined {
     if (among === 'untried') return this.#pick(isCharged);
     if (among === 'sound') return this.#pick(isCharged, priorityValueMax);
     if (among === 'equal') return this.#pick(isCharged, lost?.instance.priority);
@@ -54,11 +54,11 @@ export class Candidates {
     const [{ balancer }, { target }, client, tried] = [this.#context, this, this.#plan, this.#tried];
     if (!('service' in target)) return tried.push(undefined) === 1 ? { place: target } : undefined;
     const wish = { tried, preferred: client.preferred, priorityMax, client, staysHome: this.#staysHome };
-    const attempt = balancer.pick(target, wish, isCharged);
-    if (attempt !== undefined) {
-      tried.push(attempt.load);
-      const isStandIn = attempt.instance.datacenter !== undefined && balancer.isAnsweredAtHome(target);
-      return { place: attempt, attempt, isStandIn };
+    const assignment = balancer.pick(target, wish, isCharged);
+    if (assignment !== undefined) {
+      tried.push(assignment.load);
+      const isStandIn = assignment.instance.datacenter !== undefined && balancer.isAnsweredAtHome(target);
+      return { place: assignment, assignment, isStandIn };
     }
     if (priorityMax !== undefined || target === client.target) return undefined;
     // No instance is left of the tag that the header names, so the work is balanced as usual.

@@ -1,4 +1,4 @@
-// Measures the time of one request or connection, and reports each timeout that a leg has reached.
+// Measures the time of one request or connection, and reports each timeout that an attempt has reached.
 // next-step.ts decides what follows from that.
 //
 // Without a limit that the operator has set, only one thing ends a connection that TCP would keep: its
@@ -7,7 +7,7 @@
 
 import type { Timer } from '../../common/runtime/clock.ts';
 import { doubtMs } from '../balance/probe-ration.ts';
-import type { Leg } from './leg.ts';
+import type { Attempt } from './attempt.ts';
 import type { Limits } from './limits.ts';
 import type { TimedEvent, Timeout } from './next-step.ts';
 import type { AttemptsContext, Target, Work } from './work.ts';
@@ -44,11 +44,11 @@ export interface TimedLoop {
   /** `lasted` may change them. */
   readonly limits: Limits;
   /** Those that are open. */
-  readonly legs: readonly Leg[];
+  readonly active: readonly Attempt[];
   readonly isAnswered: boolean;
-  /** The rule `max-connections` allows another leg. */
+  /** The rule `max-connections` allows another attempt. */
   readonly hasRoom: boolean;
-  overdue(event: TimedEvent, leg: Leg): void;
+  overdue(event: TimedEvent, attempt: Attempt): void;
   /** The work has been open for this much longer. */
   lasted(ms: number): void;
 }
@@ -88,7 +88,7 @@ export class Deadlines {
       this.#ageMs += tickMs;
       this.#loop.lasted(tickMs);
       this.#follow(this.#loop.limits);
-      for (const leg of this.#loop.legs) if (this.#loop.legs.includes(leg)) this.#tick(leg, tickMs);
+      for (const attempt of this.#loop.active) if (this.#loop.active.includes(attempt)) this.#tick(attempt, tickMs);
       if (!this.#isStopped) this.#wait();
     });
   }
@@ -110,74 +110,77 @@ export class Deadlines {
     return Math.min(waitedMs, this.#ageMs - (this.#changedAtMs?.[name] ?? -Infinity));
   }
 
-  #tick(leg: Leg, tickMs: number): void {
-    leg.tick(tickMs);
-    if (leg.isConnected) this.#checkConnected(leg, tickMs);
-    else this.#checkConnecting(leg);
+  #tick(attempt: Attempt, tickMs: number): void {
+    attempt.tick(tickMs);
+    if (attempt.isConnected) this.#checkConnected(attempt, tickMs);
+    else this.#checkConnecting(attempt);
   }
 
-  #checkConnecting(leg: Leg): void {
-    const { connectMs, lastConnectMs = connectMs } = leg.isOnTrial ? trialLimits : this.#limits;
-    if (this.#counted('connectMs', leg.silentMs) <= connectMs) return;
-    const isLast = this.#counted('lastConnectMs', leg.silentMs) > lastConnectMs;
-    const isDown = this.#standingOf(leg) === 'down';
-    this.#loop.overdue({ kind: 'slow', limitMs: isLast ? lastConnectMs : connectMs, isLast, isDown }, leg);
+  #checkConnecting(attempt: Attempt): void {
+    const { connectMs, lastConnectMs = connectMs } = attempt.isOnTrial ? trialLimits : this.#limits;
+    if (this.#counted('connectMs', attempt.silentMs) <= connectMs) return;
+    const isLast = this.#counted('lastConnectMs', attempt.silentMs) > lastConnectMs;
+    const isDown = this.#standingOf(attempt) === 'down';
+    this.#loop.overdue({ kind: 'slow', limitMs: isLast ? lastConnectMs : connectMs, isLast, isDown }, attempt);
   }
 
-  #checkConnected(leg: Leg, tickMs: number): void {
+  #checkConnected(attempt: Attempt, tickMs: number): void {
     const { isClientsTurn, isRequest } = this.#work;
     const isDue = !this.#loop.isAnswered && !isClientsTurn;
-    const frozenMs = isClientsTurn ? 0 : leg.countFrozen(tickMs);
-    const timeout = this.#timeoutOf(leg, { tickMs, frozenMs, isDue });
+    const frozenMs = isClientsTurn ? 0 : attempt.countFrozen(tickMs);
+    const timeout = this.#timeoutOf(attempt, { tickMs, frozenMs, isDue });
     if (timeout !== undefined) {
       const limitMs = timeout === 'dead' ? awayMsMax : this.#limits[`${timeout}Ms`];
-      this.#loop.overdue({ kind: 'timeout', timeout, limitMs, isDue }, leg);
+      this.#loop.overdue({ kind: 'timeout', timeout, limitMs, isDue }, attempt);
     }
-    if (this.#work.isOwed?.(leg)) leg.attempt?.owing(leg.silentMs);
+    if (this.#work.isOwed?.(attempt)) attempt.assignment?.owing(attempt.silentMs);
     if (!isDue || timeout !== undefined) return;
-    if (isRequest) leg.attempt?.waiting(leg.silentMs);
-    this.#checkLate(leg, frozenMs);
+    if (isRequest) attempt.assignment?.waiting(attempt.silentMs);
+    this.#checkLate(attempt, frozenMs);
   }
 
-  /** The first of the timeouts that the leg has reached. */
-  #timeoutOf(leg: Leg, { frozenMs, isDue, tickMs }: Tick): Timeout | undefined {
-    const { silentMs } = leg;
+  /** The first of the timeouts that the attempt has reached. */
+  #timeoutOf(attempt: Attempt, { frozenMs, isDue, tickMs }: Tick): Timeout | undefined {
+    const { silentMs } = attempt;
     if (isDue && this.#exceeds('responseMs', silentMs)) return 'response';
     if (!(isDue && this.#work.isRequest) && this.#exceeds('idleMs', silentMs)) return 'idle';
     if (this.#limits.frozenMs > 0 && this.#counted('frozenMs', frozenMs) >= this.#limits.frozenMs) return 'frozen';
-    if (this.#limits.unmatchedMs > 0 && this.#exceeds('unmatchedMs', leg.countUnmatched(tickMs, this.#matches(leg))))
+    if (
+      this.#limits.unmatchedMs > 0 &&
+      this.#exceeds('unmatchedMs', attempt.countUnmatched(tickMs, this.#matches(attempt)))
+    )
       return 'unmatched';
-    return leg.unheardMs % awayLookMs < tickMs && this.#isDead(leg, frozenMs) ? 'dead' : undefined;
+    return attempt.unheardMs % awayLookMs < tickMs && this.#isDead(attempt, frozenMs) ? 'dead' : undefined;
   }
 
-  #checkLate(leg: Leg, frozenMs: number): void {
-    const isHedgeDue = this.#exceeds('hedgeMs', leg.silentMs);
+  #checkLate(attempt: Attempt, frozenMs: number): void {
+    const isHedgeDue = this.#exceeds('hedgeMs', attempt.silentMs);
     if (!isHedgeDue && frozenMs === 0) return;
-    const [{ hasFailedHedge }, { hasRoom }, isDown] = [leg, this.#loop, this.#standingOf(leg) === 'down'];
-    this.#loop.overdue({ kind: 'late', isHedgeDue, frozenMs, isDown, hasFailedHedge, hasRoom }, leg);
+    const [{ hasFailedHedge }, { hasRoom }, isDown] = [attempt, this.#loop, this.#standingOf(attempt) === 'down'];
+    this.#loop.overdue({ kind: 'late', isHedgeDue, frozenMs, isDown, hasFailedHedge, hasRoom }, attempt);
   }
 
   #exceeds(name: 'hedgeMs' | 'responseMs' | 'idleMs' | 'unmatchedMs', waitedMs: number): boolean {
     return this.#limits[name] > 0 && this.#counted(name, waitedMs) > this.#limits[name];
   }
 
-  #isDead(leg: Leg, frozenMs: number): boolean {
-    if (leg.unheardMs < awayMsMax) return false;
-    const awayMs = leg.awayMs(frozenMs);
-    const standing = awayMs < awayMsMax ? 'offered' : this.#standingOf(leg);
+  #isDead(attempt: Attempt, frozenMs: number): boolean {
+    if (attempt.unheardMs < awayMsMax) return false;
+    const awayMs = attempt.awayMs(frozenMs);
+    const standing = awayMs < awayMsMax ? 'offered' : this.#standingOf(attempt);
     if (standing !== 'missing') return standing === 'down';
-    return (leg.waitedMs ?? 0) >= awayMsMax || awayMs >= idleAwayMsMax;
+    return (attempt.waitedMs ?? 0) >= awayMsMax || awayMs >= idleAwayMsMax;
   }
 
-  #standingOf({ attempt }: Leg): Standing {
-    if (attempt === undefined) return 'offered';
-    const status = this.#context.balancer.statusOf(attempt.instance);
-    if (status === undefined) return attempt.instance.node === '' ? 'down' : 'missing';
+  #standingOf({ assignment }: Attempt): Standing {
+    if (assignment === undefined) return 'offered';
+    const status = this.#context.balancer.statusOf(assignment.instance);
+    if (status === undefined) return assignment.instance.node === '' ? 'down' : 'missing';
     return status === 'critical' ? 'down' : 'offered';
   }
 
-  #matches({ attempt }: Leg): boolean {
+  #matches({ assignment }: Attempt): boolean {
     const { target } = this.#loop;
-    return attempt === undefined || !('service' in target) || this.#context.balancer.matches(target, attempt);
+    return assignment === undefined || !('service' in target) || this.#context.balancer.matches(target, assignment);
   }
 }

@@ -5,7 +5,7 @@ import { noRules } from '../../registry/records/routing/service-rules.ts';
 import type { TrafficSettings } from '../../registry/records/routing/traffic-settings.ts';
 
 /** A connection of a route or virtual address; or a request, a tunnel or a gRPC call of an HTTP client. */
-export type Way = 'tcp' | 'request' | 'tunnel' | 'call';
+export type ClientKind = 'tcp' | 'request' | 'tunnel' | 'call';
 
 /** 0 means no limit. The next process reads them, so fields may only be added. */
 export interface Limits {
@@ -28,7 +28,7 @@ export interface Limits {
   /** The instance gets a header of the PROXY protocol first. */
   readonly hasPreamble?: boolean | undefined;
   /** Absent in the connections of 0.4.0. */
-  readonly way?: Way;
+  readonly way?: ClientKind;
   /** The explicit settings of a route, which no rule changes. */
   readonly fixed?: TrafficSettings;
 }
@@ -42,7 +42,7 @@ const unlimited = { hedgeMs: 0, responseMs: 0, idleMs: 0, frozenMs: 0, unmatched
 type GivenSettings = { readonly [Field in keyof TrafficSettings]?: TrafficSettings[Field] | undefined };
 
 /** The limits for a service without rules. */
-export function limitsFor(way: Way, settings: GivenSettings = {}): Limits {
+export function limitsFor(way: ClientKind, settings: GivenSettings = {}): Limits {
   const connectMs = way === 'tcp' ? 2_000 : 1_000;
   return withSettings({ ...unlimited, way, connectMs, lastConnectMs: directConnectMs }, settings);
 }

@@ -1,4 +1,4 @@
-// What the proxy does next for one request or connection: wait, connect, retry, hedge, end a leg, or
+// What the proxy does next for one request or connection: wait, connect, retry, hedge, end an attempt, or
 // give up. attempts.ts reports each event here and carries the step out, so this file has all rules
 // about further tries, and about what a timeout means. Pure.
 //
@@ -7,12 +7,12 @@
 
 import { unreachable } from '../../common/runtime/assert.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
-import type { Loss } from './leg.ts';
+import type { Loss } from './attempt.ts';
 import type { Attention, Failure, Work } from './work.ts';
 
 const deliveriesMax = 2;
 /** Limits the work for one client while most instances of a large service are down. */
-const legsMax = 32;
+const attemptsMax = 32;
 /** A client may connect again before its instance has closed the last connection, or may be about to close. */
 const briefWaitMs = 500;
 /** After an instance has been frozen for this long, a safe request goes to another one as well. */
@@ -29,7 +29,7 @@ export interface NoRoom {
   readonly isCrowded: boolean;
 }
 
-/** What deadlines.ts has measured at one leg. `limitMs` is the timeout that has passed. */
+/** What deadlines.ts has measured at one attempt. `limitMs` is the timeout that has passed. */
 export type TimedEvent =
   /** It is still connecting. `isLast`: also the time for the last candidate is over. `isDown`: see `Late`. */
   | { readonly kind: 'slow'; readonly limitMs: number; readonly isLast: boolean; readonly isDown: boolean }
@@ -39,7 +39,7 @@ export type TimedEvent =
 
 export type Timeout = 'response' | 'idle' | 'frozen' | 'unmatched' | 'dead';
 
-/** A leg has the work, and its answer is overdue, or its instance is frozen. */
+/** An attempt has the work, and its answer is overdue, or its instance is frozen. */
 interface Late {
   readonly kind: 'late';
   /** The time after which the rules of the service want a hedge has passed. */
@@ -48,14 +48,14 @@ interface Late {
   /** The instance fails its checks, or was removed. */
   readonly isDown: boolean;
   readonly hasFailedHedge: boolean;
-  /** The rule `max-connections` allows another leg. */
+  /** The rule `max-connections` allows another attempt. */
   readonly hasRoom: boolean;
 }
 
 export type Event =
-  /** The work has no leg yet. */
+  /** The work has no attempt yet. */
   | { readonly kind: 'begun'; readonly noRoom?: NoRoom | undefined }
-  /** A leg has ended early, and `Progress` has counted that. */
+  /** An attempt has ended early, and `Progress` has counted that. */
   | {
       readonly kind: 'lost';
       readonly loss: Loss;
@@ -69,14 +69,14 @@ export type Event =
 
 export interface Progress {
   readonly isAnswered: boolean;
-  readonly openLegs: number;
-  /** All legs so far, open or not. */
-  readonly legCount: number;
-  /** The legs that have ended and may have been processed. */
+  readonly openAttempts: number;
+  /** All attempts so far, open or not. */
+  readonly attemptCount: number;
+  /** The attempts that have ended and may have been processed. */
   readonly deliveries: number;
   /** The second delivery needs no further budget. */
   readonly isPaid: boolean;
-  /** How the latest delivery has failed, or else what this process has lacked for a leg. */
+  /** How the latest delivery has failed, or else what this process has lacked for an attempt. */
   readonly failure: Failure | undefined;
   /** The latest refusal by an intention. It is provisional if the client may be a container that is not reported yet. */
   readonly denial: { readonly cause: string; readonly isProvisional: boolean } | undefined;
@@ -84,7 +84,7 @@ export interface Progress {
 
 /**
  * Where to look for an instance (candidates.ts). `sound`: untried, and not avoided. `equal`: the same, with the
- * priority of the lost leg or a better one. `same`: the instance of the lost leg. `slow`: those that were passed over.
+ * priority of the lost attempt or a better one. `same`: the instance of the lost attempt. `slow`: those that were passed over.
  */
 export type Among = 'untried' | 'sound' | 'equal' | 'same' | 'slow';
 
@@ -95,25 +95,25 @@ export interface Opening {
   readonly among: readonly Among[];
   /** The retry budget must allow it. */
   readonly isCharged: boolean;
-  /** If the new leg opens, that of the event ends as a timeout with this cause. */
+  /** If the new attempt opens, that of the event ends as a timeout with this cause. */
   readonly replaces?: string;
 }
 
 export type Step =
   | Opening
-  | { readonly kind: 'wait'; readonly for: 'leg' | 'container' }
+  | { readonly kind: 'wait'; readonly for: 'attempt' | 'container' }
   /** Until a place comes free, for at most `ms`. */
   | { readonly kind: 'wait'; readonly for: 'room'; readonly ms: number; readonly noRoom: NoRoom }
-  /** The leg of the event ends, which is the next event. */
+  /** The attempt of the event ends, which is the next event. */
   | { readonly kind: 'end'; readonly loss: Loss; readonly cause: string }
   | { readonly kind: 'give up'; readonly failure: Failure };
 
 type Kind = Pick<Work, 'isRequest' | 'repeat'>;
 
-const waitForLeg: Step = { kind: 'wait', for: 'leg' };
+const waitForAttempt: Step = { kind: 'wait', for: 'attempt' };
 
 export function nextStep(event: Event, work: Kind, progress: Progress): Step {
-  const { isAnswered, openLegs } = progress;
+  const { isAnswered, openAttempts } = progress;
   switch (event.kind) {
     case 'begun':
       if (event.noRoom !== undefined) return withoutRoom(event.noRoom);
@@ -125,7 +125,7 @@ export function nextStep(event: Event, work: Kind, progress: Progress): Step {
     case 'timeout':
       return afterTimeout(event, work);
     case 'lost':
-      if (openLegs > 0) return waitForLeg;
+      if (openAttempts > 0) return waitForAttempt;
       if (isAnswered || !mayOpen(progress) || !mayRepeat(event, work))
         return withoutCandidate(event.cause, work, progress);
       // An instance that has only closed a connection is not in trouble. So the budget does not pay, and no worse priority is needed.
@@ -140,8 +140,8 @@ export function nextStep(event: Event, work: Kind, progress: Progress): Step {
   }
 }
 
-function mayOpen({ deliveries, legCount }: Progress): boolean {
-  return deliveries < deliveriesMax && legCount < legsMax;
+function mayOpen({ deliveries, attemptCount }: Progress): boolean {
+  return deliveries < deliveriesMax && attemptCount < attemptsMax;
 }
 
 function timedOut(cause: string): Step {
@@ -151,22 +151,24 @@ function timedOut(cause: string): Step {
 /** The last candidate gets more time than the others, unless it is down. */
 function afterSlow({ isDown, isLast, limitMs }: Event & { kind: 'slow' }, { repeat }: Kind, progress: Progress): Step {
   const cause = `no connection within ${formatDuration(limitMs)}`;
-  if (isLast || isDown || progress.openLegs > 1) return timedOut(cause);
-  return mayOpen(progress) && repeat !== 'never' ? { ...opening(['untried'], progress), replaces: cause } : waitForLeg;
+  if (isLast || isDown || progress.openAttempts > 1) return timedOut(cause);
+  return mayOpen(progress) && repeat !== 'never'
+    ? { ...opening(['untried'], progress), replaces: cause }
+    : waitForAttempt;
 }
 
 function afterLate(late: Late, { isRequest, repeat }: Kind, progress: Progress): Step {
   const { frozenMs, hasFailedHedge, hasRoom, isDown, isHedgeDue } = late;
-  if (repeat !== 'safe') return waitForLeg;
-  const mayHedge = hasRoom && mayOpen(progress) && progress.deliveries + progress.openLegs < deliveriesMax;
+  if (repeat !== 'safe') return waitForAttempt;
+  const mayHedge = hasRoom && mayOpen(progress) && progress.deliveries + progress.openAttempts < deliveriesMax;
   const hedge: Opening = { kind: 'hedge', among: ['sound'], isCharged: !progress.isPaid };
   if (isRequest && frozenMs > 0 && isDown) {
     const cause = 'it is frozen and has failed its checks';
-    return hasFailedHedge ? timedOut(cause) : mayHedge ? { ...hedge, replaces: cause } : waitForLeg;
+    return hasFailedHedge ? timedOut(cause) : mayHedge ? { ...hedge, replaces: cause } : waitForAttempt;
   }
   const isLongFrozen = frozenMs >= frozenHedgeMs;
   if (isLongFrozen && hasFailedHedge) return timedOut('it is frozen, and another instance has failed');
-  return mayHedge && (isHedgeDue || isLongFrozen) ? hedge : waitForLeg;
+  return mayHedge && (isHedgeDue || isLongFrozen) ? hedge : waitForAttempt;
 }
 
 function afterTimeout({ isDue, limitMs, timeout }: Event & { kind: 'timeout' }, { repeat }: Kind): Step {
@@ -211,8 +213,8 @@ function withoutRoom(noRoom: NoRoom): Step {
   return ms > 0 ? { kind: 'wait', for: 'room', ms, noRoom } : { kind: 'give up', failure: { kind: 'full', cause } };
 }
 
-function withoutCandidate(cause: string, { repeat }: Kind, { denial, failure, openLegs }: Progress): Step {
-  if (openLegs > 0) return waitForLeg;
+function withoutCandidate(cause: string, { repeat }: Kind, { denial, failure, openAttempts }: Progress): Step {
+  if (openAttempts > 0) return waitForAttempt;
   if (failure !== undefined) return { kind: 'give up', failure };
   if (denial === undefined) return { kind: 'give up', failure: { kind: 'no instance', cause } };
   // By the plain name, a container that is ahead of its engine's report would only lose a SYN.

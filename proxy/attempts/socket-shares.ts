@@ -12,7 +12,7 @@ import { FairShare, type Holder } from '../../common/runtime/limits/fair-share.t
 import { heldRequestsLimit } from '../../common/runtime/limits/held-requests.ts';
 import { shownName } from '../../common/runtime/limits/holder-names.ts';
 import type { Destination } from '../balance/destination.ts';
-import type { Place } from '../sockets/open-instance.ts';
+import type { Endpoint } from '../sockets/open-instance.ts';
 
 /** One address may have half of them: all requests in progress with their reserve, and some more. */
 export const httpConnectionsMax = 30_000;
@@ -27,7 +27,7 @@ const unnamed: Holder = [''];
 const socketsOf = { tcp: 2, http1: 2, http2: 1, grpc: 0 } as const;
 
 export interface SocketUser {
-  readonly target: Destination | Place;
+  readonly target: Destination | Endpoint;
   /** The address of the client. */
   readonly address?: string | undefined;
   /** Where its TCP route listens. */

@@ -64,7 +64,7 @@ export class Terms {
     return split.length > 0 || balance === 'source' || balanceHeader(balance) !== undefined;
   }
 
-  /** Whether the rule `max-connections` allows one more leg. A route with a limit of its own applies that instead. */
+  /** Whether the rule `max-connections` allows one more attempt. A route with a limit of its own applies that instead. */
   get hasRoom(): boolean {
     const max = this.#plan.limits.fixed?.maxConnections === undefined ? this.#rules.maxConnections : undefined;
     return max === undefined || this.#balancer.openAt(this.#service!, max) < max;
@@ -76,7 +76,7 @@ export class Terms {
     return isRuled ? `service ${this.#balancer.labelOf(this.#service!)}` : `route ${this.#plan.route}`;
   }
 
-  /** Finds a place for the first leg, or returns why there is none. A client comes before the hedge of another. */
+  /** Finds a place for the first attempt, or returns why there is none. A client comes before the hedge of another. */
   takePlace(): string | undefined {
     const cause = this.#plan.takePlace?.();
     if (cause !== undefined) return cause;

@@ -4,17 +4,17 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import type { Gate } from '../../network/intentions/gate.ts';
 import type { Sender } from '../../network/intentions/plan.ts';
 import type { AccessLog, AccessRecord } from '../access-log.ts';
-import type { Attempt } from '../balance/attempt.ts';
+import type { Assignment } from '../balance/assignment.ts';
 import type { Absence, Balancer, Destination } from '../balance/balancer.ts';
 import type { Client } from '../balance/destination-rules.ts';
 import type { InstanceLoad } from '../balance/instance-load.ts';
-import type { Place } from '../sockets/open-instance.ts';
-import type { Leg } from './leg.ts';
+import type { Endpoint } from '../sockets/open-instance.ts';
+import type { Attempt } from './attempt.ts';
 import type { Limits } from './limits.ts';
 import type { SocketShares, SocketUser } from './socket-shares.ts';
 
 /** Instances of a service, or one host that is none. */
-export type Target = Destination | Place;
+export type Target = Destination | Endpoint;
 
 /**
  * When work may be sent again. `unprocessed`: if no instance has processed it. `idempotent`: also
@@ -32,14 +32,14 @@ export interface Work {
   /** The instance has taken all that the client has sent, and needs more. */
   readonly isClientsTurn: boolean;
   /** Whether the client certainly waits for more from the instance that it stays with. */
-  isOwed?(leg: Leg): boolean;
+  isOwed?(attempt: Attempt): boolean;
   /** Whether the client would notice a refusal. Default: a request `waits`, and a connection `may close`. */
   attention?(): Attention;
   /** Called about once a second, or more often, while the work is open. */
   lasted?(): void;
-  /** Starts the work on this leg, and calls `leg.onCancel`. */
-  open(leg: Leg): void;
-  /** The loop has given up and cancelled all legs. Informs the client. */
+  /** Starts the work on this attempt, and calls `attempt.onCancel`. */
+  open(attempt: Attempt): void;
+  /** The loop has given up and cancelled all attempts. Informs the client. */
   abort(failure: Failure): void;
   /** Called once, at the end. `service` is empty if no instance was chosen. */
   ended(service: string): void;
@@ -76,5 +76,5 @@ export interface Plan extends SocketUser, Client {
   /** Counts the client against the limit of its route, or returns why that has no place for it. */
   readonly takePlace?: (() => string | undefined) | undefined;
   /** Called when no instance is left, with the attempts whose connections were refused. */
-  readonly onRefusals?: ((refusers: readonly Attempt[]) => void) | undefined;
+  readonly onRefusals?: ((refusers: readonly Assignment[]) => void) | undefined;
 }

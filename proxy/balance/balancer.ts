@@ -1,10 +1,10 @@
 // Chooses an instance of a destination for each attempt. TCP routes and the HTTP port share one
 // balancer, so both see the same failures. Pure: the resolver finds the instances, rotation.ts
-// decides whose turn it is, and the callers report to each `Attempt` what happened.
+// decides whose turn it is, and the callers report to each `Assignment` what happened.
 
 import type { ServiceEntry } from '../../registry/catalog/service-entry.ts';
 import type { Instance, InstanceStatus } from '../../registry/records/instances/instance.ts';
-import { isAtPort } from '../../registry/records/instances/named-ports.ts';
+import { isAtPort } from '../../registry/records/instances/port-views.ts';
 import { isMaintenance } from '../../registry/records/instances/verdict.ts';
 import { dnsLabel, instanceLabel, labelOfService } from '../../registry/records/names/dns-label.ts';
 import type { OpenTraffic } from '../../registry/records/reports/reader-record.ts';
@@ -15,7 +15,7 @@ import { type Known, settled, type Unavailable } from '../../registry/resolve/re
 import type { Resolver } from '../../registry/resolve/resolver.ts';
 import type { HostUsage } from '../../registry/usage/host-usage.ts';
 import type { UseMark } from '../../registry/usage/use-mark.ts';
-import { Attempt, type AttemptEnvironment } from './attempt.ts';
+import { Assignment, type AttemptEnvironment } from './assignment.ts';
 import { type Absence, absenceOf, type Destination, locate } from './destination.ts';
 import { affinityOf, byTagHeader, type Client, labelOf, rulesOf } from './destination-rules.ts';
 import { followDialedPort } from './dialed-port.ts';
@@ -163,7 +163,7 @@ export class Balancer {
    * The next instance to try, which counts as connected from now on. With `isRepetition`, the
    * service has already received this request, and its retry budget must allow another one.
    */
-  pick(destination: Destination, asked: ClientWish, isRepetition = false): Attempt | undefined {
+  pick(destination: Destination, asked: ClientWish, isRepetition = false): Assignment | undefined {
     const { near, resolution } = locate(this.#options.resolver, destination, false);
     // The first has the instances that clients get. The others are for when those all fail.
     const tiers = resolution?.kind === 'found' ? resolution.ranked : [];
@@ -173,14 +173,14 @@ export class Balancer {
     const staysHome = tiers[0]!.place.isHome && wish.staysHome?.(tiers[0]!.label) === true;
     for (const each of [{ ...wish, priorityMax: priorityValueMax }, wish]) {
       for (const tier of staysHome ? tiers.filter(({ place }) => place.isHome) : tiers) {
-        const attempt = this.#pickOf(tier, each, isRepetition);
-        if (attempt !== undefined) return attempt;
+        const assignment = this.#pickOf(tier, each, isRepetition);
+        if (assignment !== undefined) return assignment;
       }
     }
     return undefined;
   }
 
-  #pickOf(tier: SelectedTier | undefined, wish: ClientWish, isRepetition: boolean): Attempt | undefined {
+  #pickOf(tier: SelectedTier | undefined, wish: ClientWish, isRepetition: boolean): Assignment | undefined {
     if (tier === undefined) return undefined;
     const { service, rotation } = this.#instancesOf(tier);
     const nowMs = this.#options.clock.monotonicMs();
@@ -189,7 +189,7 @@ export class Balancer {
     if (load === undefined) return undefined;
     if (isRepetition) service.budget.spend();
     else if (wish.tried.length === 0) service.budget.earn(nowMs, service.open);
-    return new Attempt(this.#options, { service, load, rotation, host: this.#hostOf(load), nowMs });
+    return new Assignment(this.#options, { service, load, rotation, host: this.#hostOf(load), nowMs });
   }
 
   #methodFor({ label, whole }: SelectedTier, { service }: ServiceLoad, client: Client = {}): Method | undefined {
@@ -201,24 +201,24 @@ export class Balancer {
   }
 
   /** Counts a connection that an earlier process has opened to `host`. */
-  adopt(saved: SavedInstance, host: string): Attempt {
+  adopt(saved: SavedInstance, host: string): Assignment {
     const { clock, random } = this.#options;
     const label = labelOfService(saved.service);
     const name = saved.datacenter === undefined ? label : `${label}.${saved.datacenter}`;
     const service = this.#services.get(name) ?? this.#follow(name);
     const load = service.adopt(restoredInstance(saved));
     const rotation = new Rotation([load], undefined, random);
-    return new Attempt(this.#options, { service, load, rotation, host, nowMs: clock.monotonicMs() });
+    return new Assignment(this.#options, { service, load, rotation, host, nowMs: clock.monotonicMs() });
   }
 
   /** Whether the destination still leads to the instance of this attempt. A drain counts once it waits no more for that. */
-  matches(destination: Destination, attempt: Attempt): boolean {
-    const { load } = attempt;
+  matches(destination: Destination, assignment: Assignment): boolean {
+    const { load } = assignment;
     const resolution = this.#resolve(destination);
     // Not knowing is no reason to end a connection.
     if (resolution?.kind === 'unavailable') return true;
     const nowMs = this.#options.clock.monotonicMs();
-    const now = attempt.isAwaited(nowMs) ? this.#present(attempt.instance) : undefined;
+    const now = assignment.isAwaited(nowMs) ? this.#present(assignment.instance) : undefined;
     if (now !== undefined && isWindingDown(now) && hasTagOf(destination, now)) return true;
     // As in `pick`, a farther tier counts while all nearer instances fail.
     for (const tier of resolution?.kind === 'found' ? resolution.ranked : []) {

@@ -1,6 +1,6 @@
 // What this proxy knows about one instance: its traffic, and the evidence against it. Two things
 // make the balancer avoid an instance: a pause after failures, and a probe without a reaction.
-// attempt.ts decides what counts as a failure. Pure.
+// assignment.ts decides what counts as a failure. Pure.
 
 import { backoffMs } from '../../common/runtime/backoff.ts';
 import type { Random } from '../../common/runtime/random.ts';

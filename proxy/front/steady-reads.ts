@@ -3,8 +3,7 @@
 // linearizable answer.
 
 import type { OpenStream } from '../../common/client/service-stream.ts';
-import type { Call } from '../../common/wire/api/call.ts';
-import { withChange, withSend } from '../../common/wire/api/call.ts';
+import { type Call, withChange, withSend } from '../../common/wire/api/call.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type {
   RangeRequest,

@@ -13,7 +13,7 @@ import { loadCLibrary } from '../../common/runtime/process/c-library.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { TransientSet } from '../../common/runtime/transient-map.ts';
 import { Attempts } from '../attempts/attempts.ts';
-import type { SavedWork } from '../attempts/journey.ts';
+import type { SavedWork } from '../attempts/history.ts';
 import type { Limits } from '../attempts/limits.ts';
 import type { Work } from '../attempts/work.ts';
 import type { Departure } from '../http/client-request.ts';
@@ -145,7 +145,7 @@ export class Handover {
       const parts = {
         ...unpackJoined(parcel),
         dialogue: new Dialogue(parcel.label.dialogue),
-        leg: this.#share,
+        attempt: this.#share,
         attempts,
       };
       new JoinedSockets(parts, { clock: this.#clock, joined: this.joined });
@@ -192,18 +192,18 @@ function resumeJoined(joined: JoinedSockets, context: TunnelContext): SavedWork 
     isRequest: false,
     isClientsTurn: false,
     repeat: 'never',
-    open: () => assert(false, 'work that is never repeated gets no further leg'),
+    open: () => assert(false, 'work that is never repeated gets no further attempt'),
     abort: (failure) => joined.abort(failure),
     lasted: () => joined.keepAlive(),
     ended: () => {},
     record: () => saved.record,
   };
   const attempts = new Attempts(context, work, { ...saved, limits: limitsOf(saved) });
-  const leg = attempts.resume(saved, { isHeard: saved.bytesReceived > 0 });
+  const attempt = attempts.resume(saved, { isHeard: saved.bytesReceived > 0 });
   const { socket } = joined.instance;
-  if (socket instanceof InstanceSocket) leg.use(socket);
-  leg.joined(joined.dialogue);
-  joined.owner = { attempts, leg, turns: context.turns };
+  if (socket instanceof InstanceSocket) attempt.use(socket);
+  attempt.joined(joined.dialogue);
+  joined.owner = { attempts, attempt, turns: context.turns };
   return saved;
 }
 
@@ -228,7 +228,7 @@ const busyChunksPerMs = 10;
 /**
  * Lets a process start while the connections that it has taken over are busy. A start takes a few hundred turns of the
  * event loop, and a thousand busy connections make each last tens of milliseconds, so DNS would be away for seconds.
- * They therefore take turns with the start. It stands in for the legs of the connections, to see how busy they are.
+ * They therefore take turns with the start. It stands in for the attempts of the connections, to see how busy they are.
  */
 class StartShare {
   readonly #clock: Clock;

@@ -3,7 +3,7 @@
 
 import type { Socket } from 'node:net';
 import type { Sender } from '../../network/intentions/plan.ts';
-import type { SavedWork } from '../attempts/journey.ts';
+import type { SavedWork } from '../attempts/history.ts';
 import type { Plan } from '../attempts/work.ts';
 import type { Destination } from '../balance/destination.ts';
 import type { InstanceLoad } from '../balance/instance-load.ts';

@@ -1,11 +1,11 @@
-// The protocol of HTTP requests, upgrades included: sends one request on each leg that the loop
+// The protocol of HTTP requests, upgrades included: sends one request on each attempt that the loop
 // opens (attempts.ts), says whether it may be repeated, and forwards the response while it arrives.
 
 import { inputOf } from '../../common/port/listener/kernel-tcp.ts';
 import type { AccessRecord } from '../access-log.ts';
+import type { Attempt } from '../attempts/attempt.ts';
 import { Attempts } from '../attempts/attempts.ts';
-import type { SavedWork } from '../attempts/journey.ts';
-import type { Leg } from '../attempts/leg.ts';
+import type { SavedWork } from '../attempts/history.ts';
 import type { Attention, Failure, Repeat, Target, Work } from '../attempts/work.ts';
 import type { ClientBytes } from '../sockets/client-bytes.ts';
 import { Dialogue } from '../sockets/dialogue.ts';
@@ -39,7 +39,7 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
   readonly #attempts: Attempts;
   /** The one that has sent something last. */
   #connection: UpstreamConnection | undefined;
-  /** Those of all legs. */
+  /** Those of all attempts. */
   readonly #connections: UpstreamConnection[] = [];
   #isContinued = false;
   #isAnswered = false;
@@ -81,11 +81,11 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
     this.#inherited = work.record;
     this.body.end();
     this.body.forget();
-    const leg = this.#attempts.resume(work);
-    const connection = this.#context.pool.adopt(leg, fd);
+    const attempt = this.#attempts.resume(work);
+    const connection = this.#context.pool.adopt(attempt, fd);
     this.#connections.push(connection);
-    leg.onCancel(() => connection.cancel(leg));
-    connection.continueAt(position, { leg, user: this, head: this.#request.head, text: '' });
+    attempt.onCancel(() => connection.cancel(attempt));
+    connection.continueAt(position, { attempt, user: this, head: this.#request.head, text: '' });
   }
 
   get isPassable(): boolean {
@@ -104,7 +104,7 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
       status: this.#outcome.status,
       position: remainder.position,
     };
-    return { instance: remainder.writer, work: this.#attempts.save(remainder.leg), exchange };
+    return { instance: remainder.writer, work: this.#attempts.save(remainder.attempt), exchange };
   }
 
   // Called by the loop.
@@ -134,7 +134,7 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
     this.#joined?.keepAlive();
   }
 
-  open(leg: Leg): void {
+  open(attempt: Attempt): void {
     const { pool, via, originOf } = this.#context;
     const { head, peer } = this.#request;
     const { url } = this.#parts;
@@ -143,16 +143,16 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
     const isNew = this.#connections.some(({ wasStale }) => wasStale);
     const { hasPreamble = false } = this.#attempts.limits;
     const need = { peer, mayRepeat, hasPreamble, becomesStream: head.upgrade !== '' };
-    const connection = (isNew ? undefined : pool.take(leg, need)) ?? pool.open(leg, need);
+    const connection = (isNew ? undefined : pool.take(attempt, need)) ?? pool.open(attempt, need);
     connection.hasLogin ||= head.logsIn;
     this.#connections.push(connection);
-    leg.onCancel(() => connection.cancel(leg));
+    attempt.onCancel(() => connection.cancel(attempt));
     const text = headText(head, {
       target: url,
       via: peer.destination ? undefined : via,
       origin: originOf(peer, url.authority.text),
     });
-    connection.send({ leg, user: this, head, text });
+    connection.send({ attempt, user: this, head, text });
   }
 
   abort(failure: Failure): void {
@@ -173,7 +173,7 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
   // Called by the client.
 
   get isUndelivered(): boolean {
-    return this.repeat !== 'safe' && !this.#attempts.legs.some(({ isConnected }) => isConnected);
+    return this.repeat !== 'safe' && !this.#attempts.active.some(({ isConnected }) => isConnected);
   }
 
   clientDrained(): void {
@@ -202,22 +202,22 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
     return this.#request.peer.destination !== undefined && this.#request.head.version !== '2';
   }
 
-  head(head: ResponseHead, leg: Leg): void {
+  head(head: ResponseHead, attempt: Attempt): void {
     const { status } = head;
-    if (this.#attempts.discards(leg, status)) throw new MessageError('the hedge has failed');
+    if (this.#attempts.discards(attempt, status)) throw new MessageError('the hedge has failed');
     if (status === 100 && this.#isContinued) return;
     this.#isContinued ||= status === 100;
     this.#request.sendHead(head);
     if (status < 200 && status !== 101) return;
     this.#hasLength = typeof head.framing === 'number' && head.framing > 0;
-    this.#outcome.answered(leg, status);
-    leg.judged(this.#outcome.error);
+    this.#outcome.answered(attempt, status);
+    attempt.judged(this.#outcome.error);
     this.body.forget();
     if (!this.#request.head.logsIn) return;
     const { peer } = this.#request;
     peer.logins ??= new Map();
     if (peer.logins.size >= loginsMax) peer.logins.clear();
-    peer.logins.set(this.#parts.url.authority.host, leg.attempt?.load);
+    peer.logins.set(this.#parts.url.authority.host, attempt.assignment?.load);
   }
 
   data(chunk: Buffer): void {
@@ -244,11 +244,11 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
     this.#attempts.finish();
   }
 
-  upgraded(connection: UpstreamConnection, leg: Leg): void {
-    leg.attempt?.countAsRequest(false);
+  upgraded(connection: UpstreamConnection, attempt: Attempt): void {
+    attempt.assignment?.countAsRequest(false);
     const sockets = { client: this.#request.takeOver(), instance: connection.takeOver() };
     const dialogue = new Dialogue({ isUpgraded: this.#outcome.status === 101 });
-    this.#joined = new JoinedSockets({ ...sockets, dialogue, leg, attempts: this.#attempts }, this.#context);
+    this.#joined = new JoinedSockets({ ...sockets, dialogue, attempt, attempts: this.#attempts }, this.#context);
   }
 
   get #maySend(): boolean {

@@ -13,8 +13,8 @@ import type { RequestHead } from '../../common/wire/http2/header-rules.ts';
 import { encodeStateless } from '../../common/wire/http2/hpack-encoder.ts';
 import type { AbortCause, Http2Stream, StreamReceiver } from '../../common/wire/http2/stream.ts';
 import type { AccessRecord } from '../access-log.ts';
+import type { Attempt } from '../attempts/attempt.ts';
 import { Attempts } from '../attempts/attempts.ts';
-import type { Leg } from '../attempts/leg.ts';
 import type { Failure, Repeat, Target, Work } from '../attempts/work.ts';
 import { ClientBytes, type Sink } from '../sockets/client-bytes.ts';
 import type { Peer } from './client-request.ts';
@@ -45,7 +45,7 @@ export class GrpcRelay implements Work, StreamReceiver {
   readonly #outcome: Outcome;
   readonly #attempts: Attempts;
   readonly #messages: ClientBytes;
-  /** The stream of the leg that has answered, or else of the latest one. */
+  /** The stream of the attempt that has answered, or else of the latest one. */
   #instance: Http2Stream | undefined;
   /** The request has ended with its headers. */
   #isBare = false;
@@ -80,16 +80,16 @@ export class GrpcRelay implements Work, StreamReceiver {
     return repeats.get(this.#call.head.method) ?? 'unprocessed';
   }
 
-  open(leg: Leg): void {
+  open(attempt: Attempt): void {
     const { http2Pool } = this.#context;
     const waiting = {
       limits: this.#attempts.limits,
       fields: this.#call.head.fields,
-      ready: (upstream: Http2Upstream) => this.#send(leg, upstream),
-      failed: (error: Error) => leg.failed(error),
+      ready: (upstream: Http2Upstream) => this.#send(attempt, upstream),
+      failed: (error: Error) => attempt.failed(error),
     };
-    leg.onCancel(() => http2Pool.cancel(leg, waiting));
-    http2Pool.request(leg, waiting);
+    attempt.onCancel(() => http2Pool.cancel(attempt, waiting));
+    http2Pool.request(attempt, waiting);
   }
 
   abort(failure: Failure): void {
@@ -132,21 +132,21 @@ export class GrpcRelay implements Work, StreamReceiver {
   }
 
   askServer(): boolean {
-    const { legs } = this.#attempts;
-    for (const leg of legs) leg.askServer();
-    return legs.length === 0 || legs.some(({ unansweredMs }) => unansweredMs === undefined);
+    const { active } = this.#attempts;
+    for (const attempt of active) attempt.askServer();
+    return active.length === 0 || active.some(({ unansweredMs }) => unansweredMs === undefined);
   }
 
-  #send(leg: Leg, upstream: Http2Upstream): void {
+  #send(attempt: Attempt, upstream: Http2Upstream): void {
     if (!this.#messages.isKept) {
-      leg.lost('declined', 'the body has become too long for a hedge');
+      attempt.lost('declined', 'the body has become too long for a hedge');
       return;
     }
-    const receiver = this.#receiverFor(leg, () => instance);
+    const receiver = this.#receiverFor(attempt, () => instance);
     const instance: Http2Stream = upstream.open(receiver, this.#call.head, () => this.#fields(), this.#isBare);
     const sink: Sink = {
       write(chunk) {
-        leg.sent(chunk.length);
+        attempt.sent(chunk.length);
         return instance.sendData(chunk, false);
       },
       end(trailers) {
@@ -155,13 +155,13 @@ export class GrpcRelay implements Work, StreamReceiver {
       },
     };
     this.#instance = instance;
-    leg.use(upstream);
-    leg.onCancel(() => {
+    attempt.use(upstream);
+    attempt.onCancel(() => {
       this.#messages.detach(sink);
       instance.cancel();
     });
-    leg.connected();
-    leg.sent(0);
+    attempt.connected();
+    attempt.sent(0);
     this.#messages.attach(sink);
   }
 
@@ -179,30 +179,30 @@ export class GrpcRelay implements Work, StreamReceiver {
     ];
   }
 
-  #receiverFor(leg: Leg, streamOf: () => Http2Stream): StreamReceiver {
+  #receiverFor(attempt: Attempt, streamOf: () => Http2Stream): StreamReceiver {
     const [{ client }, outcome] = [this.#call, this.#outcome];
     const end = (fields: readonly HeaderField[]): void => {
       const status = fields.find(({ name }) => name === 'grpc-status')?.value;
       outcome.grpcStatus = status;
-      if (outcome.error !== undefined) leg.judged(outcome.error);
-      else leg.judged(serverErrors.includes(status ?? '') ? `gRPC status ${status}` : undefined, 'grpc');
+      if (outcome.error !== undefined) attempt.judged(outcome.error);
+      else attempt.judged(serverErrors.includes(status ?? '') ? `gRPC status ${status}` : undefined, 'grpc');
       this.#attempts.finish();
     };
     return {
       headers: ({ status, fields }, endStream) => {
-        leg.received(0);
-        if (this.#attempts.discards(leg, status)) return;
+        attempt.received(0);
+        if (this.#attempts.discards(attempt, status)) return;
         client.sendHeaders(encodeStateless(fields), endStream);
         if (status < 200) return;
         this.#instance = streamOf();
-        outcome.answered(leg, status);
+        outcome.answered(attempt, status);
         this.#messages.forget();
         if (endStream) end(fields);
       },
       data: (source, start, stop, endStream) => {
-        leg.received(stop - start);
+        attempt.received(stop - start);
         // A stream may never end, so its first message is its outcome until then.
-        if (leg.bytesReceived === stop - start && outcome.error === undefined) leg.judged(undefined);
+        if (attempt.bytesReceived === stop - start && outcome.error === undefined) attempt.judged(undefined);
         const hasRoom = client.sendData(source.subarray(start, stop), endStream);
         if (endStream) end([]);
         else if (!hasRoom) this.#instance!.pause();
@@ -214,7 +214,7 @@ export class GrpcRelay implements Work, StreamReceiver {
       aborted: ({ code, message, source, unprocessed }) => {
         // The reset of one instance must not end a request that another one may answer.
         if (unprocessed || source !== 'peer' || (outcome.status === 0 && repeats.has(this.#call.head.method))) {
-          leg.lost(unprocessed ? 'declined' : 'broken', message);
+          attempt.lost(unprocessed ? 'declined' : 'broken', message);
           return;
         }
         client.reset(code as ErrorCode);

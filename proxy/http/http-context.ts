@@ -1,7 +1,7 @@
 // What all requests on the HTTP port share.
 
 import type { Socket } from 'node:net';
-import type { Limits, Way } from '../attempts/limits.ts';
+import type { ClientKind, Limits } from '../attempts/limits.ts';
 import type { TunnelContext } from '../tunnel/tunnel.ts';
 import type { Peer } from './client-request.ts';
 import type { HttpMetrics } from './http-metrics.ts';
@@ -13,7 +13,7 @@ export interface HttpContext extends TunnelContext {
   readonly pool: UpstreamPool;
   readonly http2Pool: Http2Pool;
   /** From the flags of the host. */
-  readonly limits: Readonly<Record<Exclude<Way, 'tcp'>, Limits>>;
+  readonly limits: Readonly<Record<Exclude<ClientKind, 'tcp'>, Limits>>;
   readonly metrics: HttpMetrics;
   /** Who the client of a new connection is. */
   readonly peerOf: (socket: Socket) => Peer;

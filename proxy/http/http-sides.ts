@@ -14,7 +14,7 @@ import { SharedTurns } from '../../common/runtime/tasks/shared-turns.ts';
 import { createGrpcServer } from '../../common/wire/grpc/server.ts';
 import { isGrpc } from '../../common/wire/grpc/server-connection.ts';
 import type { RequestHead } from '../../common/wire/http2/header-rules.ts';
-import type { SavedWork } from '../attempts/journey.ts';
+import type { SavedWork } from '../attempts/history.ts';
 import { limitsFor } from '../attempts/limits.ts';
 import type { ProxyValues } from '../options.ts';
 import { SocketWriter } from '../sockets/socket-writer.ts';

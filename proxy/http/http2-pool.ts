@@ -6,7 +6,7 @@ import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { HeaderField } from '../../common/wire/http2/header-field.ts';
 import { unreadSweepMs } from '../../common/wire/unread-output.ts';
 import type { Limits } from '../attempts/limits.ts';
-import type { Place } from '../sockets/open-instance.ts';
+import type { Endpoint } from '../sockets/open-instance.ts';
 import { localHeader } from '../sockets/proxy-protocol.ts';
 import { Http2Upstream, type Http2UpstreamOptions } from './http2-upstream.ts';
 import { keyOf } from './upstream-connection.ts';
@@ -46,7 +46,7 @@ export class Http2Pool {
   }
 
   /** Calls `ready` at once if there is a connection with room, otherwise when there is one. */
-  request(place: Place, call: Waiting): void {
+  request(place: Endpoint, call: Waiting): void {
     const key = keyFor(place, call);
     const entries = this.#entries.get(key) ?? new Set<Entry>();
     this.#entries.set(key, entries);
@@ -67,7 +67,7 @@ export class Http2Pool {
   }
 
   /** The call no longer needs a connection. */
-  cancel(place: Place, call: Waiting): void {
+  cancel(place: Endpoint, call: Waiting): void {
     for (const { upstream, waiting } of [...(this.#entries.get(keyFor(place, call)) ?? [])]) {
       // TCP tries ever more rarely, so the next call is better off with a new connection.
       if (waiting.delete(call) && waiting.size === 0 && upstream.isConnecting) upstream.close();
@@ -90,7 +90,7 @@ export class Http2Pool {
     for (const entries of this.#entries.values()) for (const { upstream } of [...entries]) upstream.close();
   }
 
-  #open(place: Place, first: Waiting, entries: Set<Entry>): Entry {
+  #open(place: Endpoint, first: Waiting, entries: Set<Entry>): Entry {
     const key = keyFor(place, first);
     const waiting = new Set<Waiting>();
     const upstream = new Http2Upstream(place, optionsOf(first.limits), this.#clock, {
@@ -131,7 +131,7 @@ export class Http2Pool {
  * A connection keeps its options, so calls under changed rules get a new one. Calls with large headers share
  * one only if their largest fields have the same number of KiB, and their totals the same power of two.
  */
-function keyFor(place: Place, { fields, limits: { hasPreamble, unreadMs } }: Waiting): string {
+function keyFor(place: Endpoint, { fields, limits: { hasPreamble, unreadMs } }: Waiting): string {
   const bytes = fields.reduce((sum, field) => sum + field.size, 0);
   const size = bytes > ordinaryHeadBytesMax && `${Math.clz32(bytes)} ${Math.max(...fields.map((it) => it.size)) >> 10}`;
   return hasPreamble || unreadMs || size ? `${keyOf(place)} ${hasPreamble} ${unreadMs} ${size}` : keyOf(place);

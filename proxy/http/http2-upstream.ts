@@ -10,8 +10,8 @@ import { RepeatedFields } from '../../common/wire/http2/hpack-encoder.ts';
 import { clientLimits } from '../../common/wire/http2/limits.ts';
 import type { AbortCause, Http2Stream, StreamReceiver } from '../../common/wire/http2/stream.ts';
 import { Http2Transport } from '../../common/wire/http2/transport.ts';
-import type { Link } from '../attempts/leg.ts';
-import { type InstanceSocket, openInstance, type Place } from '../sockets/open-instance.ts';
+import type { Link } from '../attempts/attempt.ts';
+import { type Endpoint, type InstanceSocket, openInstance } from '../sockets/open-instance.ts';
 
 /** grpc-go's servers close connections on which PINGs come more often than every 5 minutes. */
 const keepAliveMs = 6 * 60_000;
@@ -60,7 +60,7 @@ export class Http2Upstream implements ConnectionEvents, Link {
   #asked: Asked | undefined;
 
   constructor(
-    place: Place,
+    place: Endpoint,
     { connectMs, unreadMs, preamble }: Http2UpstreamOptions,
     clock: Clock,
     events: Http2UpstreamEvents,

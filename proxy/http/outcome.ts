@@ -5,7 +5,7 @@
 import { isOwnUserAgent } from '../../common/http/own-user-agent.ts';
 import { maskUrl } from '../../common/runtime/mask-urls.ts';
 import type { AccessRecord } from '../access-log.ts';
-import type { Leg } from '../attempts/leg.ts';
+import type { Attempt } from '../attempts/attempt.ts';
 import type { Limits } from '../attempts/limits.ts';
 import type { Failure, Plan, Repeat, Target } from '../attempts/work.ts';
 import type { Peer } from './client-request.ts';
@@ -56,10 +56,10 @@ export class Outcome {
     return { target, limits, protocol, preferred, request, address, sender, isProbe, onRefusals };
   }
 
-  /** The final response of this leg has begun. */
-  answered(leg: Leg, status: number): void {
+  /** The final response of this attempt has begun. */
+  answered(attempt: Attempt, status: number): void {
     this.status = status;
-    leg.answered();
+    attempt.answered();
   }
 
   /** Why the status counts against its instance, if it does. */

@@ -1,12 +1,12 @@
 // One HTTP/1.1 connection to an instance, for one request at a time. It frames the body of the
-// request, reads the response, and reports to the leg of the request what happens to it.
+// request, reads the response, and reports to the attempt of the request what happens to it.
 
 import type { Socket } from 'node:net';
-import type { Leg } from '../attempts/leg.ts';
+import type { Attempt } from '../attempts/attempt.ts';
 import type { BulkTurns } from '../sockets/bulk-turns.ts';
 import type { ClientBytes, Sink } from '../sockets/client-bytes.ts';
 import { wasReset } from '../sockets/endings.ts';
-import { adoptInstance, type InstanceSocket, openInstance, type Place } from '../sockets/open-instance.ts';
+import { adoptInstance, type Endpoint, type InstanceSocket, openInstance } from '../sockets/open-instance.ts';
 import { SocketWriter } from '../sockets/socket-writer.ts';
 import { invalidLine, linesOf, MessageError, type RawHeaders } from './header-fields.ts';
 import { type Framing, MessageReader, type MessageReceiver, type ReaderPosition } from './message-reader.ts';
@@ -19,7 +19,7 @@ export interface ConnectionUser {
   /** The client knows of no proxy. It gets odd lines, and a tunnel wherever the instance may have switched protocols. */
   readonly isTransparent: boolean;
   /** Any number of informational heads, then the final one. */
-  head(head: ResponseHead, leg: Leg): void;
+  head(head: ResponseHead, attempt: Attempt): void;
   /** The chunk is valid only during this call. */
   data(chunk: Buffer): void;
   /** The response is complete. Returns whether the instance should get the rest of the request. */
@@ -29,13 +29,13 @@ export interface ConnectionUser {
   /** The connection has nothing more to do for this user. */
   done(connection: UpstreamConnection): void;
   /** After a response that switches protocols. */
-  upgraded(connection: UpstreamConnection, leg: Leg): void;
+  upgraded(connection: UpstreamConnection, attempt: Attempt): void;
   /** The instance has closed the connection after `halfClose`. */
   clientLeft(): void;
 }
 
 export interface Delivery {
-  readonly leg: Leg;
+  readonly attempt: Attempt;
   readonly user: ConnectionUser;
   readonly head: RequestHead;
   /** The head as the instance gets it. */
@@ -81,7 +81,7 @@ export class UpstreamConnection implements MessageReceiver, Sink {
   #isAnswered = false;
   #hasExcess = false;
 
-  constructor(place: Place, options: ConnectionOptions) {
+  constructor(place: Endpoint, options: ConnectionOptions) {
     const { fd, preamble, becomesStream } = options;
     this.key = keyOf(place);
     this.options = options;
@@ -109,7 +109,7 @@ export class UpstreamConnection implements MessageReceiver, Sink {
 
   send(delivery: Delivery): void {
     this.#delivery = delivery;
-    delivery.leg.use(this.#socket);
+    delivery.attempt.use(this.#socket);
     this.#response = undefined;
     this.#interims = 0;
     this.#isSent = false;
@@ -123,22 +123,24 @@ export class UpstreamConnection implements MessageReceiver, Sink {
     // That process may have sent a login or a PROXY header.
     this.hasLogin = true;
     this.#delivery = delivery;
-    delivery.leg.use(this.#socket);
+    delivery.attempt.use(this.#socket);
     this.#isSent = true;
     this.#reader.continueAt(position);
   }
 
   /** What the next process needs to read the rest of the response. Undefined if it could not. */
-  get remainder(): { readonly leg: Leg; readonly writer: SocketWriter; readonly position: ReaderPosition } | undefined {
+  get remainder():
+    | { readonly attempt: Attempt; readonly writer: SocketWriter; readonly position: ReaderPosition }
+    | undefined {
     const [socket, writer, { position }] = [this.#socket, this.#writer, this.#reader];
     writer.flush();
     const isSettled = this.#isSent && socket.writableLength === 0 && socket.readableLength === 0;
-    return isSettled && position && this.#delivery ? { leg: this.#delivery.leg, writer, position } : undefined;
+    return isSettled && position && this.#delivery ? { attempt: this.#delivery.attempt, writer, position } : undefined;
   }
 
-  /** Closes it if it still works for this leg. */
-  cancel(leg: Leg): void {
-    if (this.#delivery?.leg === leg) this.destroy();
+  /** Closes it if it still works for this attempt. */
+  cancel(attempt: Attempt): void {
+    if (this.#delivery?.attempt === attempt) this.destroy();
   }
 
   destroy(): void {
@@ -169,7 +171,7 @@ export class UpstreamConnection implements MessageReceiver, Sink {
   }
 
   resumeInTurn(): void {
-    if (this.#delivery !== undefined) this.#delivery.leg.unblocked();
+    if (this.#delivery !== undefined) this.#delivery.attempt.unblocked();
     this.#inTurn(this.#resume);
   }
 
@@ -183,8 +185,8 @@ export class UpstreamConnection implements MessageReceiver, Sink {
   // Called by the body of the request.
 
   write(chunk: Buffer): boolean {
-    const { leg, head } = this.#delivery!;
-    leg.sent(chunk.length);
+    const { attempt, head } = this.#delivery!;
+    attempt.sent(chunk.length);
     const hasTime = this.options.turns?.spend(chunk.length) ?? true;
     const writer = this.#writer;
     if (head.framing === 'chunked') writer.add(`${chunk.length.toString(16)}\r\n`);
@@ -197,9 +199,9 @@ export class UpstreamConnection implements MessageReceiver, Sink {
   }
 
   end(trailers: RawHeaders): void {
-    const { leg, head } = this.#delivery!;
+    const { attempt, head } = this.#delivery!;
     this.#isSent = true;
-    if (this.#response === undefined) leg.sent(0);
+    if (this.#response === undefined) attempt.sent(0);
     if (head.framing === 'chunked') {
       this.#writer.add(`0\r\n${linesOf(trailers)}\r\n`);
       this.options.writes.hold(this.#writer);
@@ -210,7 +212,7 @@ export class UpstreamConnection implements MessageReceiver, Sink {
   // Called by the reader.
 
   head(startLine: RegExpExecArray, fields: RawHeaders): Framing | 'interim' {
-    const { leg, user, head: request } = this.#delivery!;
+    const { attempt, user, head: request } = this.#delivery!;
     const head = readResponseHead(startLine, fields, request, user.isTransparent);
     if (head.oddLines && !user.isTransparent) throw invalidLine(head.oddLines.split('\r')[0]!);
     const isInterim = head.status < 200 && head.status !== 101;
@@ -220,24 +222,24 @@ export class UpstreamConnection implements MessageReceiver, Sink {
       throw new MessageError('the instance changed the protocol without being asked');
     }
     if (!isInterim) this.#response = head;
-    user.head(head, leg);
+    user.head(head, attempt);
     return isInterim ? 'interim' : head.isSwitch ? 0 : head.framing;
   }
 
   data(chunk: Buffer): void {
-    const { leg, user } = this.#delivery!;
-    leg.received(chunk.length);
+    const { attempt, user } = this.#delivery!;
+    attempt.received(chunk.length);
     user.data(chunk);
   }
 
   #begin(): void {
-    const { leg, user, text } = this.#delivery!;
-    leg.connected();
+    const { attempt, user, text } = this.#delivery!;
+    attempt.connected();
     if (!user.body.isKept) {
-      leg.lost('declined', 'the body has become too long for a hedge');
+      attempt.lost('declined', 'the body has become too long for a hedge');
       return;
     }
-    leg.sent(0);
+    attempt.sent(0);
     this.#writer.add(text);
     this.options.writes.hold(this.#writer);
     user.body.attach(this);
@@ -248,8 +250,8 @@ export class UpstreamConnection implements MessageReceiver, Sink {
       this.#lost('data without a request');
       return;
     }
-    const { leg, user } = this.#delivery;
-    leg.received(0);
+    const { attempt, user } = this.#delivery;
+    attempt.received(0);
     const hasTime = this.options.turns?.spend(chunk.length) ?? true;
     let used: number;
     try {
@@ -263,7 +265,7 @@ export class UpstreamConnection implements MessageReceiver, Sink {
     if (this.#response?.isSwitch) {
       this.#socket.pause();
       if (this.#hasExcess) this.#socket.unshift(chunk.subarray(used));
-      user.upgraded(this, leg);
+      user.upgraded(this, attempt);
     } else if (this.#reader.isComplete) this.#answered();
     else user.settled(this, hasTime);
   };
@@ -290,7 +292,7 @@ export class UpstreamConnection implements MessageReceiver, Sink {
 
   readonly #drained = (): void => {
     if (this.#delivery === undefined) return;
-    this.#delivery.leg.unblocked();
+    this.#delivery.attempt.unblocked();
     this.#inTurn(this.#resumeBody);
   };
 
@@ -317,14 +319,14 @@ export class UpstreamConnection implements MessageReceiver, Sink {
     if (delivery !== undefined && this.#isAnswered) this.#done();
     else if (delivery !== undefined && isHalfClosed) delivery.user.clientLeft();
     else {
-      this.wasStale = this.idleSinceMs !== undefined && delivery?.leg.isHeard !== true;
+      this.wasStale = this.idleSinceMs !== undefined && delivery?.attempt.isHeard !== true;
       if (this.wasStale) this.options.onStale();
-      if (error === undefined || this.wasStale) delivery?.leg.lost(this.wasStale ? 'stale' : 'broken', cause);
-      else delivery?.leg.failed(error);
+      if (error === undefined || this.wasStale) delivery?.attempt.lost(this.wasStale ? 'stale' : 'broken', cause);
+      else delivery?.attempt.failed(error);
     }
   }
 }
 
-export function keyOf({ host, port }: Place): string {
+export function keyOf({ host, port }: Endpoint): string {
   return `${host} ${port}`;
 }

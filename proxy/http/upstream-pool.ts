@@ -17,7 +17,7 @@ import type { LostTest } from '../../common/client/endpoints/open-sockets.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { TokenBucket } from '../../common/runtime/limits/token-bucket.ts';
 import type { BulkTurns } from '../sockets/bulk-turns.ts';
-import type { Place } from '../sockets/open-instance.ts';
+import type { Endpoint } from '../sockets/open-instance.ts';
 import { proxyHeaderFor } from '../sockets/proxy-protocol.ts';
 import type { Peer } from './client-request.ts';
 import { TurnWrites } from './turn-writes.ts';
@@ -73,7 +73,7 @@ export class UpstreamPool {
   }
 
   /** A connection that has been used before, or undefined. */
-  take(place: Place, { peer, mayRepeat, hasPreamble, becomesStream }: Need): UpstreamConnection | undefined {
+  take(place: Endpoint, { peer, mayRepeat, hasPreamble, becomesStream }: Need): UpstreamConnection | undefined {
     const key = keyOf(place);
     const nowMs = this.#clock.monotonicMs();
     const own = peer.connections?.get(key);
@@ -99,12 +99,12 @@ export class UpstreamPool {
   }
 
   /** For a connection that an earlier process has opened. */
-  adopt(place: Place, fd: number): UpstreamConnection {
+  adopt(place: Endpoint, fd: number): UpstreamConnection {
     const options = { fd, preamble: undefined, becomesStream: false, onStale: () => {}, ...this.#pace };
     return new UpstreamConnection(place, options);
   }
 
-  open(place: Place, { peer, becomesStream, hasPreamble }: Need): UpstreamConnection {
+  open(place: Endpoint, { peer, becomesStream, hasPreamble }: Need): UpstreamConnection {
     const source = { address: peer.address, isVirtual: peer.destination !== undefined };
     const preamble = hasPreamble ? proxyHeaderFor(peer.socket, source) : undefined;
     const onStale = (): void => this.#stale(connection);

@@ -6,7 +6,7 @@ import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { TokenBucket } from '../../common/runtime/limits/token-bucket.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
-import { type Complaint, complaintsMax, reportedKey } from '../../registry/records/reports/proxy-reports.ts';
+import { type OutlierReport, outlierReportsMax, reportedKey } from '../../registry/records/reports/proxy-reports.ts';
 import type { Outcome } from '../../registry/usage/traffic-reporter.ts';
 import type { InstanceLoad } from '../balance/instance-load.ts';
 import { Suspect } from './suspect.ts';
@@ -28,18 +28,18 @@ export interface ComplaintsOptions {
   /** Over which time a large fleet spreads its reports. Default: 0. */
   readonly jitterMs?: () => number;
   /** Only used in a large fleet. Never rejects. */
-  readonly readWellKnown?: () => Promise<(complaint: Complaint) => boolean>;
+  readonly readWellKnown?: () => Promise<(complaint: OutlierReport) => boolean>;
   /** `reported` has changed. */
   readonly onChange: () => void;
 }
 
 export class Complaints {
-  reported: readonly Complaint[] = [];
+  reported: readonly OutlierReport[] = [];
   readonly #options: ComplaintsOptions;
   readonly #suspects = new Map<InstanceLoad, Suspect>();
   readonly #budget: TokenBucket;
   /** Those of the last turn, including the ones that were left out. */
-  #seen: readonly Complaint[] = [];
+  #seen: readonly OutlierReport[] = [];
   /** Runs only while there is something to review. */
   #timer: Timer | undefined;
   /** These are on the monotonic clock. */
@@ -92,7 +92,7 @@ export class Complaints {
     this.#timer = undefined;
   }
 
-  async #report(complaints: readonly Complaint[]): Promise<void> {
+  async #report(complaints: readonly OutlierReport[]): Promise<void> {
     const { jitterMs, onChange, readWellKnown } = this.#options;
     let news = complaints;
     if (complaints.length > 0 && jitterMs?.() && readWellKnown) {
@@ -109,9 +109,9 @@ export class Complaints {
     onChange();
   }
 
-  #present(nowMs: number): Complaint[] {
+  #present(nowMs: number): OutlierReport[] {
     const { clock, isAvailable } = this.#options;
-    const all: Complaint[] = [];
+    const all: OutlierReport[] = [];
     for (const [load, suspect] of this.#suspects) {
       const complaint = isAvailable(load.instance) ? suspect.review(nowMs, clock.wallMs()) : undefined;
       if (complaint !== undefined) all.push(complaint);
@@ -119,26 +119,26 @@ export class Complaints {
     }
     // An instance has a load for each of its ports, and the worst one counts.
     const byInstance = new Map(all.sort((a, b) => shareOf(a) - shareOf(b)).map((each) => [reportedKey(each), each]));
-    return [...byInstance.values()].sort((a, b) => a.sinceMs - b.sinceMs).slice(0, complaintsMax);
+    return [...byInstance.values()].sort((a, b) => a.sinceMs - b.sinceMs).slice(0, outlierReportsMax);
   }
 }
 
 /** Which instances fail. Beyond two of a service, another one is no news. */
-function headline(complaints: readonly Complaint[]): string {
+function headline(complaints: readonly OutlierReport[]): string {
   const slots = new Map<string, string[]>();
   for (const { service, slot } of complaints) slots.set(service, [...(slots.get(service) ?? []), slot]);
   return JSON.stringify([...slots].map(([service, all]) => `${service} ${all.length > 2 ? '' : all.sort()}`).sort());
 }
 
-function differs(present: readonly Complaint[], reported: readonly Complaint[]): boolean {
+function differs(present: readonly OutlierReport[], reported: readonly OutlierReport[]): boolean {
   const before = new Map(reported.map((complaint) => [reportedKey(complaint), complaint]));
-  const isSame = (now: Complaint, then: Complaint | undefined): boolean =>
+  const isSame = (now: OutlierReport, then: OutlierReport | undefined): boolean =>
     then?.kind === now.kind &&
     then.isAvoided === now.isAvoided &&
     Math.abs(shareOf(now) - shareOf(then)) < refinement.share;
   return present.length !== reported.length || !present.every((each) => isSame(each, before.get(reportedKey(each))));
 }
 
-function shareOf({ failed, requests }: Complaint): number {
+function shareOf({ failed, requests }: OutlierReport): number {
   return requests === 0 ? 1 : failed / requests;
 }

@@ -1,7 +1,7 @@
 // Decides whether an instance that has failed is worth a complaint to the operator. It looks at the
 // latest requests: those of 20 s, or more if there were few. It never affects the balancer. Pure.
 
-import type { Complaint, FaultKind } from '../../registry/records/reports/proxy-reports.ts';
+import type { FaultKind, OutlierReport } from '../../registry/records/reports/proxy-reports.ts';
 import type { InstanceLoad } from '../balance/instance-load.ts';
 
 const window = { minMs: 20_000, requestsMin: 40, maxMs: 300_000 } as const;
@@ -39,7 +39,7 @@ export class Suspect {
     this.#faults[kind] = (this.#faults[kind] ?? 0) + 1;
   }
 
-  review(nowMs: number, wallMs: number): Complaint | undefined {
+  review(nowMs: number, wallMs: number): OutlierReport | undefined {
     const load = this.#load;
     const first = this.#slide(nowMs);
     const faults = Object.entries(this.#faults) as [FaultKind, number][];

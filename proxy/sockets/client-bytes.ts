@@ -6,7 +6,7 @@
 const keptBytesMax = 64 * 1024;
 const keptPiecesMax = 256;
 
-export interface Source {
+export interface Pausable {
   pause(): void;
   resume(): void;
 }
@@ -21,13 +21,13 @@ export interface Sink {
 export class ClientBytes {
   /** How many the client has sent. */
   length = 0;
-  readonly #source: Source;
+  readonly #source: Pausable;
   #kept: Buffer[] | undefined = [];
   #trailers: readonly string[] | undefined;
   #sinks: readonly Sink[] = [];
   #isPaused = false;
 
-  constructor(source: Source) {
+  constructor(source: Pausable) {
     this.#source = source;
   }
 

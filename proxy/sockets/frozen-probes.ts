@@ -8,7 +8,7 @@ import { connect, type Socket } from 'node:net';
 import { keepAlive } from '../../common/port/listener/kernel-tcp.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { toldTo, waitUntil } from '../../common/runtime/wait.ts';
-import type { Place } from './open-instance.ts';
+import type { Endpoint } from './open-instance.ts';
 
 /** After this time, a client tries the instance again, in case it treats probes in its own way. */
 const probeMsMax = 10 * 60_000;
@@ -32,7 +32,7 @@ export class FrozenProbes {
    * Resolves when the instance runs, or has ended: its host then refuses connections, which costs
    * no client any time.
    */
-  async thawed(place: Place): Promise<void> {
+  async thawed(place: Endpoint): Promise<void> {
     const endMs = this.#clock.monotonicMs() + probeMsMax;
     const changes = toldTo(this.#pauses);
     for (;;) {
@@ -43,7 +43,7 @@ export class FrozenProbes {
   }
 
   /** False if the host is away. */
-  #hasReacted({ host, port }: Place, endMs: number): Promise<boolean> {
+  #hasReacted({ host, port }: Endpoint, endMs: number): Promise<boolean> {
     return new Promise((resolve) => {
       const socket = connect({ host, port, allowHalfOpen: true });
       this.#sockets.add(socket);

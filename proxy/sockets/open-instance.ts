@@ -5,7 +5,7 @@ import { keepAlive, type LinkState, linkState } from '../../common/port/listener
 import { codeOf } from '../../common/runtime/error-text.ts';
 import { isOwnPort, isVirtual } from './own-ports.ts';
 
-export interface Place {
+export interface Endpoint {
   readonly host: string;
   readonly port: number;
 }
@@ -52,7 +52,7 @@ export interface InstanceListener {
 }
 
 /** The socket is half-open. If it does not open, it emits `error`. */
-export function openInstance({ host, port }: Place, { mayBeBrief, opened, read }: InstanceListener): InstanceSocket {
+export function openInstance({ host, port }: Endpoint, { mayBeBrief, opened, read }: InstanceListener): InstanceSocket {
   const socket = new InstanceSocket({
     allowHalfOpen: true,
     noDelay: true,

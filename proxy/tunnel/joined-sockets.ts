@@ -6,8 +6,8 @@ import type { Socket } from 'node:net';
 import { keepAlive } from '../../common/port/listener/kernel-tcp.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { TransientSet } from '../../common/runtime/transient-map.ts';
+import type { Attempt } from '../attempts/attempt.ts';
 import type { Attempts } from '../attempts/attempts.ts';
-import type { Leg } from '../attempts/leg.ts';
 import type { Failure } from '../attempts/work.ts';
 import type { BulkTurns } from '../sockets/bulk-turns.ts';
 import type { Dialogue } from '../sockets/dialogue.ts';
@@ -24,7 +24,7 @@ export interface JoinedContext {
 
 /** Who accounts for a joined connection. */
 export interface JoinedOwner extends Pick<JoinedContext, 'turns'> {
-  readonly leg: Pick<Leg, 'sent' | 'received' | 'joined'>;
+  readonly attempt: Pick<Attempt, 'sent' | 'received' | 'joined'>;
   /** `finish` is called once both sockets have closed, with the first error, if any. */
   readonly attempts: Pick<Attempts, 'finish' | 'save'>;
 }
@@ -57,25 +57,25 @@ export class JoinedSockets {
   #isKeptAlive = false;
 
   /** It is in `joined` until both sockets have closed. */
-  constructor({ attempts, client, dialogue, instance, leg }: JoinedParts, { clock, joined, turns }: JoinedContext) {
+  constructor({ attempts, client, dialogue, instance, attempt }: JoinedParts, { clock, joined, turns }: JoinedContext) {
     this.client = client;
     this.instance = instance;
     this.dialogue = dialogue;
-    this.owner = { attempts, leg, turns };
+    this.owner = { attempts, attempt, turns };
     this.#leaveTable = joined?.add(this);
-    leg.joined(dialogue);
+    attempt.joined(dialogue);
     for (const writer of [client, instance]) writer.resetUnlessEnded();
     instance.socket.on('end', () => dialogue.instanceEnded());
     client.socket.on('drain', () => {
       dialogue.isBlocked = false;
     });
     this.#follow('client', client.socket, instance, (chunk) => {
-      this.owner.leg.sent(chunk.length);
+      this.owner.attempt.sent(chunk.length);
       dialogue.clientSent(chunk);
       return instance.write(chunk);
     });
     this.#follow('instance', instance.socket, client, (chunk) => {
-      this.owner.leg.received(chunk.length);
+      this.owner.attempt.received(chunk.length);
       dialogue.instanceSent(chunk, clock.monotonicMs());
       dialogue.isBlocked = !client.write(chunk);
       return !dialogue.isBlocked;

@@ -6,8 +6,8 @@ import type { Socket } from 'node:net';
 import { inputOf, keepAlive } from '../../common/port/listener/kernel-tcp.ts';
 import type { TransientSet } from '../../common/runtime/transient-map.ts';
 import type { AccessRecord } from '../access-log.ts';
+import type { Attempt } from '../attempts/attempt.ts';
 import { Attempts } from '../attempts/attempts.ts';
-import type { Leg } from '../attempts/leg.ts';
 import type { AttemptsContext, Attention, Failure, Plan, Repeat, Work } from '../attempts/work.ts';
 import { ClientBytes, type Sink } from '../sockets/client-bytes.ts';
 import { Dialogue } from '../sockets/dialogue.ts';
@@ -90,7 +90,7 @@ export class Tunnel implements Work {
     return this.#firstBytes.isKept ? 'safe' : 'never';
   }
 
-  isOwed({ bytesSent, isHeard }: Leg): boolean {
+  isOwed({ bytesSent, isHeard }: Attempt): boolean {
     return bytesSent > 0 && !isHeard && this.#sockets?.dialogue.isCancel === false;
   }
 
@@ -104,35 +104,35 @@ export class Tunnel implements Work {
     this.#sockets?.keepAlive();
   }
 
-  open(leg: Leg): void {
+  open(attempt: Attempt): void {
     const { client } = this.#parts;
-    const instance = openInstance(leg, {
+    const instance = openInstance(attempt, {
       opened: () => {
-        leg.connected();
+        attempt.connected();
         if (this.#attempts.limits.hasPreamble) instance.write(proxyHeaderFor(client, this.#parts));
-        if (this.#firstBytes === undefined) this.#join(leg, instance);
-        else this.#race(leg, instance, this.#firstBytes);
+        if (this.#firstBytes === undefined) this.#join(attempt, instance);
+        else this.#race(attempt, instance, this.#firstBytes);
       },
       read: (chunk) => {
-        if (!leg.isHeard) leg.judged(undefined);
-        if (!this.#isJoined) this.#join(leg, instance);
+        if (!attempt.isHeard) attempt.judged(undefined);
+        if (!this.#isJoined) this.#join(attempt, instance);
         instance.emit('data', chunk);
       },
       mayBeBrief: this.#firstBytes === undefined,
     });
-    leg.use(instance);
-    leg.onCancel(() => instance.destroy());
+    attempt.use(instance);
+    attempt.onCancel(() => instance.destroy());
     instance.on('error', (error) => {
-      if (!this.#isJoined || !leg.isHeard) leg.failed(error);
+      if (!this.#isJoined || !attempt.isHeard) attempt.failed(error);
     });
     instance.on('end', () => {
-      if (leg.isHeard) return;
+      if (attempt.isHeard) return;
       // Without a byte, an end is an answer only if the client has ended as well, or expects nothing else.
       const isAnswer = client.readableEnded || this.#sockets?.dialogue.isCancel === true;
-      if (this.#isJoined || isAnswer) leg.judged(isAnswer ? undefined : noAnswer, 'broken');
+      if (this.#isJoined || isAnswer) attempt.judged(isAnswer ? undefined : noAnswer, 'broken');
       if (this.#isJoined) return;
-      if (isAnswer) this.#join(leg, instance);
-      else leg.lost('broken', noAnswer);
+      if (isAnswer) this.#join(attempt, instance);
+      else attempt.lost('broken', noAnswer);
     });
   }
 
@@ -154,38 +154,38 @@ export class Tunnel implements Work {
   readonly #keep = (chunk: Buffer): void => this.#firstBytes!.add(chunk);
   readonly #keepEnd = (): void => this.#firstBytes!.end();
 
-  #race(leg: Leg, instance: Socket, bytes: ClientBytes): void {
+  #race(attempt: Attempt, instance: Socket, bytes: ClientBytes): void {
     const sink: Sink = {
       write: (chunk) => {
         if (instance.destroyed) return true;
-        leg.sent(chunk.length);
+        attempt.sent(chunk.length);
         const hasRoom = instance.write(chunk);
         // A client that sends this much without an answer stays with its first instance.
-        if (!bytes.isKept && !this.#isJoined) this.#join(leg, instance);
+        if (!bytes.isKept && !this.#isJoined) this.#join(attempt, instance);
         return hasRoom;
       },
       end: () => instance.end(),
     };
-    leg.onCancel(() => {
+    attempt.onCancel(() => {
       bytes.detach(sink);
       instance.destroy();
     });
     instance.on('drain', () => bytes.drained());
     // In some protocols, the server speaks first.
-    leg.sent(0);
+    attempt.sent(0);
     bytes.attach(sink);
   }
 
-  #join(leg: Leg, instance: Socket): void {
+  #join(attempt: Attempt, instance: Socket): void {
     const { client } = this.#parts;
     this.#isJoined = true;
     this.#leaveConnecting?.();
     client.off('data', this.#keep).off('end', this.#keepEnd);
-    leg.answered();
+    attempt.answered();
     this.#firstBytes?.forget();
     this.#parts.accept?.();
     const sockets = { client: this.#client, instance: new SocketWriter(instance, { isDialed: true }) };
-    const dialogue = new Dialogue({ isAsked: leg.bytesSent > 0 });
-    this.#sockets = new JoinedSockets({ ...sockets, dialogue, leg, attempts: this.#attempts }, this.#context);
+    const dialogue = new Dialogue({ isAsked: attempt.bytesSent > 0 });
+    this.#sockets = new JoinedSockets({ ...sockets, dialogue, attempt, attempts: this.#attempts }, this.#context);
   }
 }

@@ -7,7 +7,7 @@ import { withinDescriptors } from '../../common/port/listener/descriptor-limit.t
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { ThrottledLog } from '../../common/throttled-log.ts';
 import { signAddressOf } from '../../network/virtual/machine-setup.ts';
-import type { Attempt } from '../balance/attempt.ts';
+import type { Assignment } from '../balance/assignment.ts';
 import type { Destination } from '../balance/destination.ts';
 import { RefusingNames, type RefusingParts } from './refusing-names.ts';
 
@@ -67,7 +67,7 @@ export class ClosedAddresses {
   }
 
   /** These attempts of one client of the address were refused, and no instance was left. */
-  refused(address: string, refusers: readonly Attempt[]): void {
+  refused(address: string, refusers: readonly Assignment[]): void {
     const followed = this.#followed.get(address);
     if (followed === undefined || this.#signs.has(address)) return;
     const refusing = new AbortController();

@@ -6,7 +6,7 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { waitUntil } from '../../common/runtime/wait.ts';
 import type { ProbePort } from '../../registry/keeper/tcp-reach.ts';
-import type { Attempt } from '../balance/attempt.ts';
+import type { Assignment } from '../balance/assignment.ts';
 import type { Destination } from '../balance/destination.ts';
 import type { Vacancies } from '../balance/vacancies.ts';
 
@@ -34,7 +34,7 @@ export class RefusingNames {
   }
 
   /** Undefined unless these are all instances of the name, at all their ports. Otherwise resolves when that ends. */
-  whileRefusing(name: Destination, refusers: readonly Attempt[], signal: AbortSignal): Promise<void> | undefined {
+  whileRefusing(name: Destination, refusers: readonly Assignment[], signal: AbortSignal): Promise<void> | undefined {
     const instances = refusers.map(({ instance }) => instance);
     const hasOthers = (): boolean => !this.#parts.vacancies.leadsOnlyTo(name, instances);
     if (refusers.length === 0 || this.#probed + refusers.length > probedMax || hasOthers()) return undefined;
@@ -44,7 +44,7 @@ export class RefusingNames {
     });
   }
 
-  async #probe(refusers: readonly Attempt[], hasOthers: () => boolean, signal: AbortSignal): Promise<void> {
+  async #probe(refusers: readonly Assignment[], hasOthers: () => boolean, signal: AbortSignal): Promise<void> {
     const { clock, probePort, random, vacancies } = this.#parts;
     const endMs = clock.monotonicMs() + refusingMsMax;
     for (let round = 0; clock.monotonicMs() < endMs; round++) {

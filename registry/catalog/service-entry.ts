@@ -4,7 +4,7 @@
 
 import { cached } from '../../common/runtime/cached.ts';
 import type { Instance } from '../records/instances/instance.ts';
-import { portViews } from '../records/instances/named-ports.ts';
+import { portViews } from '../records/instances/port-views.ts';
 import { dnsLabel, instanceLabel, namesBelow } from '../records/names/dns-label.ts';
 import {
   emptySelection,

@@ -2,7 +2,7 @@
 // which they are found: by service, by node name and by address. It tells `CatalogChanges` which
 // answers each change concerns. Keys are bytes, so they are in latin1 here, which is exact.
 
-import type { Target } from '../records/drains/drain-marks.ts';
+import type { DrainTarget } from '../records/drains/drain-marks.ts';
 import { processOf } from '../records/drains/drained-instances.ts';
 import type { Instance } from '../records/instances/instance.ts';
 import type { KeyLayout, Reading } from '../records/layouts/key-layout.ts';
@@ -54,13 +54,13 @@ export interface StoredEntriesOptions {
   /** Applies what overrides the record of an instance, such as a drain. */
   readonly amend: (key: string, registered: Instance) => Instance;
   /** The record of an instance has come or gone. Returns what `amend` may now treat differently. */
-  readonly onRecord: (registered: Instance, by: 1 | -1) => Target | undefined;
+  readonly onRecord: (registered: Instance, by: 1 | -1) => DrainTarget | undefined;
   /** A node with this name has come or gone. */
   readonly onNode: (name: string, revision: number) => void;
 }
 
 /** With a `label`, all instances of that service. */
-type Amended = Target | { readonly label: string };
+type Amended = DrainTarget | { readonly label: string };
 
 interface Put {
   readonly layout: KeyLayout;

@@ -40,7 +40,7 @@ interface FailedHost {
   readonly atMs: number;
 }
 
-export class FailedHosts implements Duty {
+export class FailedHostsDuty implements Duty {
   readonly name = 'keep the records of failed hosts';
   readonly isFollowUp = true;
   readonly #context: TermContext;

@@ -29,7 +29,7 @@ import type { Silent, Succession } from './succession.ts';
 
 const holdMaxSeconds = 600;
 
-export interface Hold extends Silent {
+export interface HeldInstance extends Silent {
   /** The key of the instance. */
   readonly key: string;
   readonly leaseId: bigint;
@@ -48,20 +48,20 @@ export class Holds {
   readonly #options: HoldsOptions;
   readonly #probes: ProbeQueue;
   /** By the key of the instance. A hold is here from the first attempt to write its record. */
-  readonly #holds = new Map<string, Hold>();
+  readonly #holds = new Map<string, HeldInstance>();
   /** Holds whose records are being deleted. */
-  readonly #dropping = new WeakSet<Hold>();
+  readonly #dropping = new WeakSet<HeldInstance>();
 
   constructor(options: HoldsOptions) {
     this.#options = options;
     this.#probes = new ProbeQueue({ ...options, onDead: (keys, why) => void this.drop(keys, why) });
   }
 
-  get(key: string): Hold | undefined {
+  get(key: string): HeldInstance | undefined {
     return this.#holds.get(key);
   }
 
-  keysWhere(matches: (hold: Hold) => boolean): readonly string[] {
+  keysWhere(matches: (hold: HeldInstance) => boolean): readonly string[] {
     return [...this.#holds.values()].filter(matches).map(({ key }) => key);
   }
 
@@ -101,7 +101,7 @@ export class Holds {
   }
 
   /** Whether the instance is held since this loss. */
-  covers({ expiredRevision, key }: Pick<Hold, 'expiredRevision' | 'key'>): boolean {
+  covers({ expiredRevision, key }: Pick<HeldInstance, 'expiredRevision' | 'key'>): boolean {
     return (this.#holds.get(key)?.expiredRevision ?? 0) >= expiredRevision;
   }
 
@@ -147,7 +147,7 @@ export class Holds {
     if (count > 0) this.#options.log.info('held instances are dropped', { count, why });
   }
 
-  #holdsOf(keys: readonly string[]): readonly Hold[] {
+  #holdsOf(keys: readonly string[]): readonly HeldInstance[] {
     return keys.flatMap((key) => this.#holds.get(key) ?? []);
   }
 
@@ -170,7 +170,7 @@ export class Holds {
   }
 
   /** Resolves with the number of holds that it has ended. */
-  async #end(holds: readonly Hold[], note?: m.RequestOp): Promise<number> {
+  async #end(holds: readonly HeldInstance[], note?: m.RequestOp): Promise<number> {
     const { prefix, term } = this.#options;
     let count = 0;
     for (const part of callsOf(holds)) {
@@ -187,7 +187,7 @@ export class Holds {
   }
 
   /** The hold in a record; undefined for other keys. */
-  #read({ key: heldKey, value, createRevision, modRevision, lease }: m.KeyValue): Hold | undefined {
+  #read({ key: heldKey, value, createRevision, modRevision, lease }: m.KeyValue): HeldInstance | undefined {
     const { prefix, succession } = this.#options;
     const key = keyOfHeld(heldKey.toString(), prefix);
     const record = key === undefined ? undefined : holdRecords.parse(value);
@@ -200,11 +200,11 @@ export class Holds {
     return { key, instance: parsed.instance, heardRevision: 0, leaseId: lease, expiredRevision, agent };
   }
 
-  #adopt(hold: Hold): void {
+  #adopt(hold: HeldInstance): void {
     if (!this.covers(hold)) this.#probe(this.#follow(hold));
   }
 
-  #follow(hold: Hold): Hold {
+  #follow(hold: HeldInstance): HeldInstance {
     const { succession } = this.#options;
     const older = this.#holds.get(hold.key);
     if (older?.leaseId === hold.leaseId) return older;
@@ -215,12 +215,12 @@ export class Holds {
     return hold;
   }
 
-  #probe(hold: Hold): void {
+  #probe(hold: HeldInstance): void {
     const isCurrent = this.#holds.get(hold.key) === hold && !this.#options.term.isOver;
     if (isCurrent && isProbeable(hold.instance)) this.#probes.add(hold.key, hold.instance);
   }
 
-  #forget({ key, leaseId }: Hold): void {
+  #forget({ key, leaseId }: HeldInstance): void {
     const hold = this.#holds.get(key);
     if (hold?.leaseId !== leaseId) return;
     this.#holds.delete(key);

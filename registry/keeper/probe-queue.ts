@@ -14,7 +14,7 @@ const groupingMs = 20;
 /** The end of a hold is final, so a single failure of a check is never enough. */
 const fallMin = 2;
 
-export type Target = Pick<Instance, 'address' | 'port' | 'holdChecks'>;
+export type ProbeTarget = Pick<Instance, 'address' | 'port' | 'holdChecks'>;
 
 /** Both never reject. */
 export interface Probes {
@@ -34,7 +34,7 @@ interface Finding {
 }
 
 interface Followed {
-  readonly target: Target;
+  readonly target: ProbeTarget;
   /** The checks that failed the last time, and how often in a row. */
   failures: ReadonlyMap<HoldCheck, number>;
   timer?: Timer;
@@ -54,14 +54,14 @@ export class ProbeQueue {
   }
 
   /** Probes it at once, and then every few seconds. */
-  add(name: string, target: Target): void {
+  add(name: string, target: ProbeTarget): void {
     const followed = { target, failures: new Map() };
     this.#followed.set(name, followed);
     this.#follow(name, followed);
   }
 
   /** Probes it a single time. */
-  isFit(target: Target): Promise<boolean> {
+  isFit(target: ProbeTarget): Promise<boolean> {
     return new Promise((resolve) =>
       this.#inTurn(async () => {
         const { reach, failed } = await this.#probe(target);
@@ -93,7 +93,7 @@ export class ProbeQueue {
     this.#running--;
   }
 
-  async #probe({ address, port, holdChecks = [] }: Target): Promise<Finding> {
+  async #probe({ address, port, holdChecks = [] }: ProbeTarget): Promise<Finding> {
     const reach = await this.#options.reach(address, port);
     const failed: HoldCheck[] = [];
     for (const check of reach === 'alive' ? holdChecks : []) {

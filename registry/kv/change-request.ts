@@ -4,7 +4,7 @@ import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts'
 import type { Compare, RequestOp, ResponseOp } from '../../common/wire/api/generated/messages.ts';
 import { get, isOlder, isUnchanged, onlyIf, put, remove, type TxnParts } from '../../common/wire/api/txn.ts';
 import { storedValue } from '../records/kv/kv-entry.ts';
-import { dataKey, delayKey, keyBytes, lockKey } from '../records/kv/kv-layout.ts';
+import { dataKey, delayKey, keyBytes, lockKey } from '../records/kv/kv-records.ts';
 import type { Rows } from './kv-reads.ts';
 import { isTree, type KvOperation, type KvOutcome, type KvState, type KvVerb } from './run-operations.ts';
 import { hasSameHead } from './same-head.ts';

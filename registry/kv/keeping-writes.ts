@@ -10,7 +10,7 @@ import { KeyValue, type TxnResponse } from '../../common/wire/api/generated/mess
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { noParts, type TxnParts } from '../../common/wire/api/txn.ts';
 import { keptPrefixesRecord } from '../records/kv/history-records.ts';
-import { dataKey, keyBytes } from '../records/kv/kv-layout.ts';
+import { dataKey, keyBytes } from '../records/kv/kv-records.ts';
 import { unpacked } from './change-request.ts';
 import { commitKeeping, type EndingValue } from './keep-values.ts';
 import { chosenParts } from './kept-prefixes.ts';
@@ -18,7 +18,7 @@ import type { StoreAccess } from './kept-store.ts';
 import {
   callTimeoutMs,
   entryOf,
-  type Reading,
+  type ReadOptions,
   type Rows,
   readKeys,
   readTree,
@@ -65,7 +65,7 @@ export class KeepingWrites {
   }
 
   /** Reads the keys and the chosen prefixes in one call. A role that was made by hand may cover only the keys. */
-  async read(keys: readonly string[], reading: Reading = {}): Promise<ChangeBasis> {
+  async read(keys: readonly string[], reading: ReadOptions = {}): Promise<ChangeBasis> {
     const both = await unless(['permissionDenied'], () =>
       readKeys(this.#service, [...keys, keptPrefixesRecord.key()], reading),
     );

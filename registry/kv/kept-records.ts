@@ -6,7 +6,7 @@
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { entryVersionRecords, keptAgeMaxMs, plainVersionRecords } from '../records/kv/history-records.ts';
-import { kvRecords } from '../records/kv/kv-layout.ts';
+import { kvRecords } from '../records/kv/kv-records.ts';
 
 const mebibyte = 1024 * 1024;
 

@@ -13,7 +13,7 @@ import {
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get } from '../../common/wire/api/txn.ts';
 import { type KvEntry, readStoredValue } from '../records/kv/kv-entry.ts';
-import { kvRecords } from '../records/kv/kv-layout.ts';
+import { kvRecords } from '../records/kv/kv-records.ts';
 
 export const callTimeoutMs = 5000;
 /** Options for a write that may go to a second member if the first does not answer. */
@@ -42,7 +42,7 @@ export interface Rows {
 }
 
 /** How a client wants to read. */
-export interface Reading {
+export interface ReadOptions {
   /** Any member may answer from what it has, also without a majority. */
   readonly isStale?: boolean;
   /** The client has left: the call in progress is cancelled, and no other follows. */
@@ -57,7 +57,7 @@ export class TreeTooLargeError extends Error {
 export async function readKeys(
   service: Service,
   keys: readonly string[],
-  { revision = 0, ...reading }: Reading & { readonly revision?: number } = {},
+  { revision = 0, ...reading }: ReadOptions & { readonly revision?: number } = {},
 ): Promise<Rows> {
   const rows: StoredRow[] = [];
   let at = revision;
@@ -86,7 +86,7 @@ export async function readTree(
     keysOnly = false,
     revision = 0,
     ...reading
-  }: Reading & { readonly keysOnly?: boolean; readonly revision?: number } = {},
+  }: ReadOptions & { readonly keysOnly?: boolean; readonly revision?: number } = {},
 ): Promise<Rows> {
   const { key, rangeEnd } = prefixRange(Buffer.from(prefix, 'latin1'));
   const rows: StoredRow[] = [];
@@ -130,7 +130,7 @@ export function entryOf({ key, value, createRevision, modRevision }: StoredRow):
 async function rangesAtOnce(
   service: Service,
   ranges: readonly RangeRequest[],
-  { isStale = false, signal }: Reading,
+  { isStale = false, signal }: ReadOptions,
 ): Promise<readonly RangeResponse[]> {
   const success = ranges.map((each) => get({ ...each, serializable: isStale }));
   const { header, responses } = await until(signal, (call) => service.txn(TxnRequest.create({ success }), call));
@@ -138,7 +138,7 @@ async function rangesAtOnce(
   return responses.map(({ responseRange }) => ({ ...responseRange!, header }));
 }
 
-async function range(service: Service, request: RangeRequest, reading: Reading): Promise<RangeResponse> {
+async function range(service: Service, request: RangeRequest, reading: ReadOptions): Promise<RangeResponse> {
   // etcd's grpc-proxy answers a serializable range from a cache of any age, but no transaction.
   if (reading.isStale) return (await rangesAtOnce(service, [request], reading))[0]!;
   return until(reading.signal, (call) => service.range(request, call));

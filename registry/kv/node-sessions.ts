@@ -12,7 +12,7 @@ import {
   type SessionSettings,
   sessionKey,
   sessionRecords,
-} from '../records/kv/kv-layout.ts';
+} from '../records/kv/kv-records.ts';
 import { sendAll } from './kept-store.ts';
 
 /** A session whose owner is the agent of its node outlives a restart of that agent. */

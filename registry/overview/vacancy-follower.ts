@@ -2,14 +2,14 @@
 
 import type { FollowedKeys } from '../../common/client/watch/follow-keys.ts';
 import type { FollowOptions, RecordStore, StoredRecord } from '../../common/records/record-keys.ts';
-import { emptyServiceRecords, type Vacancy } from '../records/reports/vacancy.ts';
+import { type EmptyService, emptyServiceRecords } from '../records/reports/empty-services.ts';
 
 const silenceMs = 60_000;
 
 /** By the label of the service. */
-export type Vacancies = ReadonlyMap<string, Vacancy>;
+export type Vacancies = ReadonlyMap<string, EmptyService>;
 
-function shownVacancy({ record }: StoredRecord<Vacancy>): Vacancy | undefined {
+function shownVacancy({ record }: StoredRecord<EmptyService>): EmptyService | undefined {
   return record.alarmMs !== undefined || record.isRetired ? record : undefined;
 }
 
@@ -17,7 +17,7 @@ export class VacancyFollower {
   /** Another object after each change. It has only those with an alarm, and the retired ones. */
   current: Vacancies = new Map();
   readonly #options: Pick<FollowOptions, 'clock' | 'random' | 'service'>;
-  #keys: FollowedKeys<Vacancy> | undefined;
+  #keys: FollowedKeys<EmptyService> | undefined;
 
   constructor(options: Pick<FollowOptions, 'clock' | 'random' | 'service'>) {
     this.#options = options;
@@ -33,7 +33,7 @@ export class VacancyFollower {
   }
 
   /** Also while no page is open. */
-  async of(label: string, store: RecordStore): Promise<Vacancy | undefined> {
+  async of(label: string, store: RecordStore): Promise<EmptyService | undefined> {
     if (this.#keys !== undefined) return this.current.get(label);
     const stored = await emptyServiceRecords.get(store, label);
     return stored && shownVacancy(stored);

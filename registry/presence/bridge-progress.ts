@@ -8,7 +8,12 @@ import { get } from '../../common/wire/api/txn.ts';
 import type { StoreAccess } from '../kv/kept-store.ts';
 import { callsOf } from '../records/call-limits.ts';
 import { drainedKey, drainedPrefix, parseMark, processOfSlot } from '../records/drains/drained-instances.ts';
-import { drainReportRecords, identityRecords, isBridgeSource, type Listing } from '../records/sync/consul-bridge.ts';
+import {
+  type ConsulListing,
+  drainReportRecords,
+  identityRecords,
+  isBridgeSource,
+} from '../records/sync/consul-bridge.ts';
 import {
   copiedNodes,
   syncLeaderRecords,
@@ -27,7 +32,7 @@ export interface ConcernedBridge {
 export interface BridgeProgress {
   /** The bridges that have not reported on every instance. */
   readonly missing: readonly string[];
-  readonly listings: readonly Listing[];
+  readonly listings: readonly ConsulListing[];
 }
 
 /** A bridge that does not run counts if Consul may have one of the instances. */

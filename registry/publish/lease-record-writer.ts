@@ -4,7 +4,7 @@
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import { nodeRecords } from '../records/nodes/node.ts';
-import { type LeaseHolder, type OwnLease, ownLeaseRecord } from './own-lease-record.ts';
+import { type LeaseHolder, type OwnLeaseFacts, ownLeaseRecord } from './own-lease-record.ts';
 import type { PublishedKeys } from './published-keys.ts';
 import type { WantedRecords } from './wanted-records.ts';
 
@@ -22,7 +22,7 @@ export interface LeaseRecordWriterOptions extends TaskEnvironment {
 export class LeaseRecordWriter {
   readonly #options: LeaseRecordWriterOptions;
   /** The lease that was granted last. */
-  #lease: OwnLease | undefined;
+  #lease: OwnLeaseFacts | undefined;
   /** A user who may not write the record still registers, so the record is not wanted until `#task` runs. */
   #isDenied = false;
   readonly #task: Task;
@@ -43,7 +43,7 @@ export class LeaseRecordWriter {
     void this.#task.stop();
   }
 
-  granted(lease: OwnLease): void {
+  granted(lease: OwnLeaseFacts): void {
     this.#lease = lease;
     this.#isDenied = false;
     this.#leasesGranted++;

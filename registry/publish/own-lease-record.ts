@@ -1,6 +1,6 @@
 // The record of this process's lease, in the form of its other records.
 
-import { type HolderPlace, type LeaseRecord, leaseRecordKey, leaseRecords } from '../records/leases/lease-record.ts';
+import { type HolderHost, type LeaseRecord, leaseRecordKey, leaseRecords } from '../records/leases/lease-record.ts';
 import type { DesiredRecord } from './desired-record.ts';
 
 export interface LeaseHolder {
@@ -10,16 +10,16 @@ export interface LeaseHolder {
   /** Its instances are dropped as soon as the lease expires. */
   readonly dropExpired: boolean;
   /** The result changes with the address of the host. */
-  readonly place?: () => HolderPlace;
+  readonly place?: () => HolderHost;
 }
 
-export interface OwnLease extends Pick<LeaseRecord, 'ttlSeconds' | 'since' | 'isComplete'> {
+export interface OwnLeaseFacts extends Pick<LeaseRecord, 'ttlSeconds' | 'since' | 'isComplete'> {
   readonly leaseId: bigint;
 }
 
 export function ownLeaseRecord(
   { node, name, dropExpired, place }: LeaseHolder,
-  { leaseId, ...lease }: OwnLease,
+  { leaseId, ...lease }: OwnLeaseFacts,
 ): readonly [string, DesiredRecord] {
   const value = leaseRecords.format({ node, holder: name, ...lease, dropExpired, ...place?.() });
   return [leaseRecordKey(node, leaseId), { value, essence: value }];

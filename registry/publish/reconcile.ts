@@ -91,7 +91,7 @@ export interface Observation {
   readonly leaseId: bigint;
 }
 
-export type Verdict =
+export type RecordState =
   /** Unchanged since our put. */
   | 'intact'
   /** Deleted, changed, or without its lease: must be put again. */
@@ -104,7 +104,7 @@ export type Verdict =
  * and that may still exist: right after a lease was lost, the keys belong to the old one until they
  * are put again.
  */
-export function judge(known: Publication, seen: Observation | undefined, ours: ReadonlySet<bigint>): Verdict {
+export function judge(known: Publication, seen: Observation | undefined, ours: ReadonlySet<bigint>): RecordState {
   if (seen === undefined || seen.leaseId === 0n) return 'damaged';
   if (!ours.has(seen.leaseId)) return 'taken';
   if (known.kind === 'yielded') return 'damaged';

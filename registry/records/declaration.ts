@@ -4,7 +4,7 @@
 
 import * as v from 'valibot';
 import type { Value } from '../../common/records/fields.ts';
-import { type Codec, RecordKeys, type Unreadable } from '../../common/records/record-keys.ts';
+import { type RecordCodec, RecordKeys, type Unreadable } from '../../common/records/record-keys.ts';
 import { checkedJson, type Parsed } from '../../common/runtime/json-in.ts';
 import type { Lifetime } from './lifetimes.ts';
 
@@ -71,7 +71,12 @@ export class RecordKind<T = unknown, Meaning extends Unreadable = Unreadable> ex
   /** The same kind in the registry with this prefix, which `--prefix` of DNS and the proxy may name. */
   readonly under: (root: string | undefined) => RecordKind<T, Meaning>;
 
-  constructor(declaration: KeyDeclaration, encoding: Encoding, codec: Codec<T, Meaning>, registry = defaultPrefix) {
+  constructor(
+    declaration: KeyDeclaration,
+    encoding: Encoding,
+    codec: RecordCodec<T, Meaning>,
+    registry = defaultPrefix,
+  ) {
     const path = /^[^A-Z]*/.exec(declaration.key)![0];
     const root = path.startsWith('/') ? '' : registry;
     super(root + path, codec);
@@ -106,10 +111,10 @@ export function declareRecord<Schema extends v.GenericSchema, Meaning extends Un
   declaration: KeyDeclaration & SchemaDeclaration<Schema, Meaning>,
 ): RecordKind<Value<Schema>, Meaning>;
 export function declareRecord<T, Meaning extends Unreadable>(
-  declaration: KeyDeclaration & Codec<T, Meaning>,
+  declaration: KeyDeclaration & RecordCodec<T, Meaning>,
 ): RecordKind<T, Meaning>;
 export function declareRecord(
-  declaration: KeyDeclaration & (SchemaDeclaration<v.GenericSchema, Unreadable> | Codec<unknown>),
+  declaration: KeyDeclaration & (SchemaDeclaration<v.GenericSchema, Unreadable> | RecordCodec<unknown>),
 ): RecordKind {
   return new RecordKind(declaration, 'JSON', 'schema' in declaration ? codecOf(declaration) : declaration);
 }
@@ -119,7 +124,7 @@ export function declareKey(declaration: KeyDeclaration & { readonly encoding: En
   return new RecordKind(declaration, declaration.encoding, plainText);
 }
 
-const plainText: Codec<string, 'empty'> = {
+const plainText: RecordCodec<string, 'empty'> = {
   read: (value) => ({ value: value.toString() }),
   format: (text) => text,
   unreadable: 'empty',
@@ -130,6 +135,6 @@ function codecOf<Schema extends v.GenericSchema, Meaning extends Unreadable>({
   schema,
   unreadable,
   format = (record) => JSON.stringify(v.parse(schema, record)),
-}: SchemaDeclaration<Schema, Meaning>): Codec<Value<Schema>, Meaning> {
+}: SchemaDeclaration<Schema, Meaning>): RecordCodec<Value<Schema>, Meaning> {
   return { read: (value) => checkedJson(schema, value, bytesMax) as Parsed<Value<Schema>>, format, unreadable };
 }

@@ -31,7 +31,7 @@ export interface FormatGuardOptions {
   /** The prefix of the registry; default `/rollcall/`. */
   readonly prefix?: string;
   /** How long calls may wait for the format to be read, if that is longer than the default. */
-  readonly patienceMs?: number;
+  readonly readTimeoutMs?: number;
 }
 
 /** The same client, whose calls of keys reject with NewerKeyFormat. */
@@ -73,7 +73,7 @@ class FormatGuard {
 
   /** Calls share a read, but none waits beyond its deadline. */
   #readFor(call: Call): Promise<void> {
-    const sharedMs = Math.max(timeoutMs, this.#options.patienceMs ?? 0);
+    const sharedMs = Math.max(timeoutMs, this.#options.readTimeoutMs ?? 0);
     const leftMs = call.timeoutMs ?? sharedMs;
     if (leftMs < sharedMs && this.#reading !== undefined)
       return withDeadline(this.#options.clock, leftMs, this.#reading);

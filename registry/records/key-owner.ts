@@ -4,7 +4,7 @@
 import { tokenUseRecords } from './access/acl-records.ts';
 import { defaultPrefix, joinPrefix } from './declaration.ts';
 import { noteRecords } from './journal/change-note.ts';
-import { kvRecords } from './kv/kv-layout.ts';
+import { kvRecords } from './kv/kv-records.ts';
 import { kindOf, ownPrefixes } from './record-kinds.ts';
 
 /** Every key of discovery is below one of these. */

@@ -17,16 +17,16 @@ import * as journal from './journal/journal-batch.ts';
 import * as keeperKeys from './keeper/keeper-keys.ts';
 import * as serviceLabels from './keeper/service-labels.ts';
 import * as history from './kv/history-records.ts';
-import * as kvLayout from './kv/kv-layout.ts';
+import * as kv from './kv/kv-records.ts';
 import * as failed from './leases/failed-records.ts';
 import * as heldRecord from './leases/held-record.ts';
 import * as leaseRecord from './leases/lease-record.ts';
 import * as agentMemory from './nodes/agent-memory.ts';
 import * as node from './nodes/node.ts';
+import * as emptyServices from './reports/empty-services.ts';
 import * as proxyReports from './reports/proxy-reports.ts';
 import * as readerRecord from './reports/reader-record.ts';
 import * as usageRecord from './reports/usage-record.ts';
-import * as vacancy from './reports/vacancy.ts';
 import * as datacenterRecord from './routing/datacenter-record.ts';
 import * as preparedQuery from './routing/prepared-query.ts';
 import * as servicePolicy from './routing/service-policy.ts';
@@ -47,7 +47,7 @@ const modules: readonly object[] = [
   keeperKeys,
   serviceLabels,
   history,
-  kvLayout,
+  kv,
   failed,
   heldRecord,
   leaseRecord,
@@ -56,7 +56,7 @@ const modules: readonly object[] = [
   proxyReports,
   readerRecord,
   usageRecord,
-  vacancy,
+  emptyServices,
   datacenterRecord,
   preparedQuery,
   servicePolicy,

@@ -8,10 +8,10 @@ import { kindOf } from './record-kinds.ts';
 export function withoutSecrets(key: Buffer, value: Buffer, placeholder?: string): Buffer {
   const secrets = value.length === 0 ? [] : (kindOf(key.toString())?.secrets ?? []);
   if (secrets.length === 0) return value;
-  const fields = objectIn(value) as Readonly<Record<string, unknown>> | undefined;
+  const fields = objectIn(value);
   // Nobody knows where a damaged value has its secret.
   const unreadable = Buffer.from(placeholder ?? '');
-  if (fields === undefined || Array.isArray(fields)) return unreadable;
+  if (fields === undefined) return unreadable;
   const hidden = secrets.filter((name) => fields[name]).map((name) => [name, placeholder]);
   try {
     return hidden.length === 0 ? value : Buffer.from(JSON.stringify({ ...fields, ...Object.fromEntries(hidden) }));

@@ -11,7 +11,7 @@ import type { Split } from '../records/routing/split.ts';
 import { admitsWarnings, type Selector, withSplit, withWarnings } from './selector.ts';
 
 /** A datacenter, or the client's zone in its own, and what it is asked for. */
-export interface Place {
+export interface TierSource {
   readonly source: Source;
   readonly zone: string | undefined;
   readonly isHome: boolean;
@@ -22,7 +22,7 @@ export interface Place {
 
 /** What a place has of the service at the moment. */
 export interface PlaceState {
-  readonly place: Place;
+  readonly place: TierSource;
   readonly label: string;
   readonly isRead: boolean;
   readonly entry: ServiceEntry | undefined;
@@ -30,12 +30,12 @@ export interface PlaceState {
   readonly split: Split;
 }
 
-export function stateOf(place: Place, label: string, split: Split): PlaceState {
+export function stateOf(place: TierSource, label: string, split: Split): PlaceState {
   const isRead = obstacleAt(place) === undefined;
   return { place, label, split, isRead, entry: isRead ? place.source.catalog.service(label) : undefined };
 }
 
-function obstacleAt({ need, needsNodes, source }: Place): Obstacle | undefined {
+function obstacleAt({ need, needsNodes, source }: TierSource): Obstacle | undefined {
   return source.obstacleTo(need) ?? (needsNodes ? source.obstacleTo('nodes') : undefined);
 }
 
@@ -50,7 +50,7 @@ export class SelectedTier implements Tier {
   readonly passing: number;
   /** Every instance of the service in the datacenter. */
   readonly whole: Selection;
-  readonly place: Place;
+  readonly place: TierSource;
   /** That of the selector. */
   readonly key: string;
   readonly #inDatacenter: Selection;

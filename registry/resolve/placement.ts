@@ -8,7 +8,7 @@ import type { Versioned } from '../catalog/selection.ts';
 import { tierName } from '../records/routing/nearest-tier.ts';
 import type { ServicePolicy } from '../records/routing/service-policy.ts';
 import type { Split } from '../records/routing/split.ts';
-import { Choice, type Place, type PlaceState, stateOf } from './choice.ts';
+import { Choice, type PlaceState, stateOf, type TierSource } from './choice.ts';
 import { type Selector, wholeService } from './selector.ts';
 
 /** Beyond this, the oldest start again without their history. */
@@ -19,7 +19,7 @@ export interface PlacementOptions {
   readonly policy: ServicePolicy;
   readonly split: () => Split;
   /** The nearest first. */
-  readonly places: readonly Place[];
+  readonly places: readonly TierSource[];
   /** Returns a greater number at each call. */
   readonly nextVersion: () => number;
   /** Called after each review; `isTimed` if no catalog has changed. */

@@ -8,7 +8,7 @@ import type { Source, Sources } from '../catalog/source.ts';
 import { Subscribers } from '../catalog/subscribers.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
 import { policyDefaults, policyRecords, type ServicePolicy } from '../records/routing/service-policy.ts';
-import type { Place } from './choice.ts';
+import type { TierSource } from './choice.ts';
 import { Placement } from './placement.ts';
 
 /** Beyond this, the oldest that nobody waits for is made again at its next use. */
@@ -48,10 +48,10 @@ export class Placements {
   }
 
   /** The places that the policy gives this client, the nearest first. Connects to their datacenters. */
-  placesOf(service: string, label: string, { failover, preferZone }: ServicePolicy): readonly Place[] {
+  placesOf(service: string, label: string, { failover, preferZone }: ServicePolicy): readonly TierSource[] {
     const { sources, zone } = this.#options;
     const { catalog } = sources.home;
-    const home: Place = { source: sources.home, zone: undefined, isHome: true, need: { service } };
+    const home: TierSource = { source: sources.home, zone: undefined, isHome: true, need: { service } };
     const near = preferZone && zone !== '' ? [{ ...home, zone }, home] : [home];
     if (failover.length === 0) return near;
     const entry = catalog.service(label);

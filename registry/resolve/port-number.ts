@@ -2,7 +2,7 @@
 // number gets the client there, whatever it calls the port. So a rollout may rename a port, or change the default. Pure.
 
 import { type InstanceEntry, partOf, type Selection } from '../catalog/selection.ts';
-import { portViews } from '../records/instances/named-ports.ts';
+import { portViews } from '../records/instances/port-views.ts';
 import { dnsLabel } from '../records/names/dns-label.ts';
 import type { Selector } from './selector.ts';
 

@@ -11,7 +11,7 @@ import type { Need, Source, Topic } from '../catalog/source.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
 import type { Home } from '../records/routing/nearest-tier.ts';
 import { policyDefaults } from '../records/routing/service-policy.ts';
-import { Choice, type Place, stateOf } from './choice.ts';
+import { Choice, stateOf, type TierSource } from './choice.ts';
 import type { Placement } from './placement.ts';
 import { Placements, type PlacementsOptions } from './placements.ts';
 import {
@@ -116,7 +116,7 @@ export class Resolver implements Versioned {
     const placement = datacenter === undefined ? this.#placements.of(service, label) : undefined;
     if (placement !== undefined) return resolutionOf(placement.choose(selector), mayWait, placement);
     const policy = this.#placements.policyOf(label);
-    let places: readonly Place[];
+    let places: readonly TierSource[];
     if (datacenter === undefined) {
       places = this.#placements.placesOf(service, label, policy);
     } else {

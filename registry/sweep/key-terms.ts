@@ -8,9 +8,9 @@ import { joinTokenRecords } from '../records/access/join-records.ts';
 import type { RecordKind } from '../records/declaration.ts';
 import { journalRecords } from '../records/journal/journal-batch.ts';
 import { entryVersionRecords, plainVersionRecords } from '../records/kv/history-records.ts';
-import { nodeSessionRecords } from '../records/kv/kv-layout.ts';
+import { nodeSessionRecords } from '../records/kv/kv-records.ts';
+import { emptyServiceRecords, retirementRecords } from '../records/reports/empty-services.ts';
 import { usageRecords } from '../records/reports/usage-record.ts';
-import { emptyServiceRecords, retirementRecords } from '../records/reports/vacancy.ts';
 
 export interface Terms {
   /** When it was written, by the wall clock of its writer. */

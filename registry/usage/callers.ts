@@ -7,10 +7,10 @@ import { usageAgeMaxMs } from '../records/lifetimes.ts';
 import { labelOfService, namesBelow } from '../records/names/dns-label.ts';
 import {
   coveredUntilMs,
-  type Identity,
   inUseMs,
+  type KnownCaller,
+  type LookupMethod,
   type Use,
-  type Way,
   wrongTag,
 } from '../records/reports/usage-record.ts';
 import type { ClusterUsage, HostReport } from './cluster-usage.ts';
@@ -34,8 +34,8 @@ export interface Caller extends Recency {
   /** The services on that host. Any of them may be the caller, or none. */
   readonly hostServices: readonly string[];
   /** Only on evidence. */
-  readonly caller?: Identity | undefined;
-  readonly how: Way;
+  readonly caller?: KnownCaller | undefined;
+  readonly how: LookupMethod;
   /** The empty tag stands for all instances. */
   readonly tags: readonly string[];
   /** The datacenter that the client asks for. */
@@ -52,7 +52,7 @@ export interface MissingName extends Recency {
   readonly datacenter?: string | undefined;
   /** In the same form: `web`, or `v2.web` if only the tag is wrong. */
   readonly nearest?: string | undefined;
-  readonly how: readonly Way[];
+  readonly how: readonly LookupMethod[];
   readonly hosts: readonly string[];
 }
 
@@ -69,7 +69,7 @@ export interface UnusedService {
 }
 
 /** What the reports may lack. */
-export interface Coverage {
+export interface ReportCoverage {
   /** Nothing is known about earlier times. Absent if no host has reported. */
   readonly knownSinceMs?: number | undefined;
   readonly reportingHosts: number;
@@ -195,7 +195,7 @@ export class UsageIndex {
   }
 
   /** `sinceMs`: the beginning of the time in question; default: all that is known. */
-  coverage(sinceMs?: number): Coverage {
+  coverage(sinceMs?: number): ReportCoverage {
     const { remotes = [], usage } = this.#facts;
     const startMs = usage.records.reduce((first, record) => Math.min(first, record.sinceMs), Infinity);
     const knownSinceMs = Math.max(startMs, usage.nowMs - usageAgeMaxMs);

@@ -2,19 +2,19 @@
 
 import type { Selection } from '../catalog/selection.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
-import { type Demand, type Identity, type Way, wrongTag } from '../records/reports/usage-record.ts';
+import { type Demand, type KnownCaller, type LookupMethod, wrongTag } from '../records/reports/usage-record.ts';
 import type { Known, Query, Unavailable } from '../resolve/resolution.ts';
 
 /** A client's text is cut to this length. */
 const charsMax = 100;
 
 export interface Asked {
-  readonly how: Way;
+  readonly how: LookupMethod;
   readonly query: Query;
   readonly resolution: Known | Unavailable;
   /** As the client wrote it; several are separated by commas. */
   readonly tag?: string | undefined;
-  readonly caller?: Identity | undefined;
+  readonly caller?: KnownCaller | undefined;
 }
 
 /** A service that lacks only the tag has both. One about which the host knows nothing has neither. */

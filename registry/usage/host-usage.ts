@@ -5,7 +5,7 @@ import {
   coveredUntilMs,
   type Demand,
   demandKey,
-  type Identity,
+  type KnownCaller,
   missingMax,
   scannersMax,
   type UsageRecord,
@@ -30,7 +30,7 @@ export interface HostUsageOptions {
 }
 
 export class HostUsage {
-  containers: ReadonlyMap<string, Identity> = new Map();
+  containers: ReadonlyMap<string, KnownCaller> = new Map();
   readonly #options: HostUsageOptions;
   readonly #uses = new UseTable(usesMax);
   readonly #missing = new UseTable(missingMax);
@@ -147,6 +147,6 @@ export class HostUsage {
 }
 
 /** A token or a route says more than an address. */
-function from(container: Identity | undefined, demand: Demand): Demand {
+function from(container: KnownCaller | undefined, demand: Demand): Demand {
   return container === undefined || demand.caller !== undefined ? demand : { ...demand, caller: container };
 }

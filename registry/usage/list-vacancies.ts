@@ -12,12 +12,12 @@ import { callsOf } from '../records/call-limits.ts';
 import { serviceNameRecords } from '../records/keeper/service-labels.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
 import {
+  type EmptyService,
   emptyServiceRecords,
+  emptyServicesMax,
   type Retirement,
   retirementRecords,
-  type Vacancy,
-  vacanciesMax,
-} from '../records/reports/vacancy.ts';
+} from '../records/reports/empty-services.ts';
 import { VacancyCallers } from './vacancy-callers.ts';
 import type { Alarms } from './vacancy-entries.ts';
 import { hostsText } from './vacant-services.ts';
@@ -35,7 +35,7 @@ const searchAfterMs = 20_000;
 const rereadMs = 3_600_000;
 const silenceMs = 60_000;
 
-type Vacancies = ReadonlyMap<string, Vacancy>;
+type Vacancies = ReadonlyMap<string, EmptyService>;
 
 export interface VacancyListener {
   readonly onAlarms: (alarms: Alarms) => void;
@@ -150,7 +150,7 @@ export class ListVacancies implements Duty {
 
   #noteLoss(name: string): void {
     const label = labelOfService(name);
-    if (!this.#present.has(label) && this.#left.size < vacanciesMax) this.#left.set(label, name);
+    if (!this.#present.has(label) && this.#left.size < emptyServicesMax) this.#left.set(label, name);
   }
 
   /** Resolves with the time until the next run. */
@@ -258,11 +258,12 @@ export class ListVacancies implements Duty {
   /** Stores these, without the services that have an instance, and without the oldest that exceed the limit. */
   async #write(vacancies: Vacancies): Promise<Vacancies> {
     const { prefix, term } = this.#context;
-    const rank = ({ alarmMs, sinceMs }: Vacancy): number => (alarmMs === undefined ? sinceMs : Number.MAX_SAFE_INTEGER);
+    const rank = ({ alarmMs, sinceMs }: EmptyService): number =>
+      alarmMs === undefined ? sinceMs : Number.MAX_SAFE_INTEGER;
     const [before, after] = [this.#stored!, new Map(vacancies)];
     for (const label of vacancies.keys()) if (this.#present.has(label)) after.delete(label);
-    const ranked = after.size > vacanciesMax ? [...after].sort(([, a], [, b]) => rank(b) - rank(a)) : [];
-    for (const [label] of ranked.slice(vacanciesMax)) after.delete(label);
+    const ranked = after.size > emptyServicesMax ? [...after].sort(([, a], [, b]) => rank(b) - rank(a)) : [];
+    for (const [label] of ranked.slice(emptyServicesMax)) after.delete(label);
     const writes: RequestOp[] = [];
     for (const label of before.keys())
       if (!after.has(label)) writes.push(remove(emptyServiceRecords.under(prefix).key(label)));

@@ -13,10 +13,10 @@ import { Task } from '../../common/runtime/tasks/task.ts';
 import { EventEventType } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import {
-  type Look,
-  lookPeriodMsMin,
+  reportPeriodMsMin,
   subscriptionRecords,
   type TrafficReport,
+  type TrafficSubscription,
   trafficRecords,
 } from '../records/reports/proxy-reports.ts';
 import { reporterKey, reporterOf } from '../records/reports/usage-keys.ts';
@@ -66,7 +66,7 @@ export class TrafficLook {
   constructor(options: TrafficLookOptions) {
     const { clock, hosts, label, random, service } = options;
     this.#options = options;
-    this.periodMs = Math.max(lookPeriodMsMin, hosts * periodMsPerHost);
+    this.periodMs = Math.max(reportPeriodMsMin, hosts * periodMsPerHost);
     this.recentMs = Math.max(recentMsMin, 2 * this.periodMs);
     this.#whole = new TrafficSum(label);
     this.#watcher = this.#watch();
@@ -131,7 +131,7 @@ export class TrafficLook {
   async #ask(): Promise<void> {
     const { label, service } = this.#options;
     const lease = this.#lease.leaseId!;
-    const look: Look = { service: label, periodMs: this.periodMs };
+    const look: TrafficSubscription = { service: label, periodMs: this.periodMs };
     try {
       await subscriptionRecords.put(storeWithin(service, timeoutMs), lease.toString(16), look, lease);
       this.hasAsked = true;

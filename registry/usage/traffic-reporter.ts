@@ -13,12 +13,12 @@ import type { Instance } from '../records/instances/instance.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
 import {
   type FaultKind,
-  type Look,
   latencyBucket,
-  lookedAtMax,
   reportedKey,
+  subscribedServicesMax,
   subscriptionRecords,
   type TrafficReport,
+  type TrafficSubscription,
   trafficInstancesMax,
   trafficRecords,
 } from '../records/reports/proxy-reports.ts';
@@ -62,7 +62,7 @@ interface Meter {
 
 export class TrafficReporter {
   readonly #options: TrafficReporterOptions;
-  readonly #looks: FollowedKeys<Look>;
+  readonly #looks: FollowedKeys<TrafficSubscription>;
   readonly #task: Task;
   /** By label. A newer report replaces one that waits, and leaves out its span too, so the rates stay right. */
   readonly #unsent = new Map<string, TrafficReport>();
@@ -105,9 +105,9 @@ export class TrafficReporter {
     this.#meters.clear();
   }
 
-  #meter(look: Look | undefined): void {
+  #meter(look: TrafficSubscription | undefined): void {
     const { clock, random } = this.#options;
-    if (look === undefined || this.#meters.has(look.service) || this.#meters.size >= lookedAtMax) return;
+    if (look === undefined || this.#meters.has(look.service) || this.#meters.size >= subscribedServicesMax) return;
     // All proxies see the look in the same moment.
     const timer = clock.after(look.periodMs * (0.1 + 0.9 * random.next()), () => this.#report(look.service));
     this.#meters.set(look.service, { counts: new Map(), sinceMs: clock.monotonicMs(), hasHadTraffic: false, timer });

@@ -6,7 +6,7 @@ import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { readerRecords } from '../records/reports/reader-record.ts';
 import { proxyingHosts } from './cluster-usage.ts';
-import { type HostComplaints, hostComplaints, type Trouble, troublesOf } from './troubles.ts';
+import { type HostOutliers, hostOutliers, type Trouble, troublesOf } from './troubles.ts';
 import type { UsageCache } from './usage-cache.ts';
 
 /** Thousands of hosts may complain within seconds. */
@@ -24,12 +24,12 @@ export interface TroubleFeedOptions extends TaskEnvironment {
   /** Called with all troubles: once when they are known, and then whenever they change. */
   readonly onTroubles: (troubles: readonly Trouble[], revision: number) => void;
   /** Called at once with each change of the complaints. */
-  readonly onReports?: (reports: ReadonlyMap<string, HostComplaints>) => void;
+  readonly onReports?: (reports: ReadonlyMap<string, HostOutliers>) => void;
 }
 
 export class TroubleFeed {
   readonly #options: TroubleFeedOptions;
-  readonly #reports: FollowedKeys<HostComplaints>;
+  readonly #reports: FollowedKeys<HostOutliers>;
   readonly #task: Task;
   #told: string | undefined;
 
@@ -42,7 +42,7 @@ export class TroubleFeed {
       ...options,
       silenceMs,
       prefix: readerRecords.under(prefix).prefix,
-      parse: (kv) => hostComplaints(kv, prefix),
+      parse: (kv) => hostOutliers(kv, prefix),
       onChange: () => {
         options.onReports?.(this.#reports.values);
         this.#task.want(Math.max(gatherMs, this.#reports.values.size * gatherMsPerHost));

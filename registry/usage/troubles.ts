@@ -6,9 +6,9 @@
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
 import {
-  type Complaint,
   enoughReporters,
   type FaultKind,
+  type OutlierReport,
   type ReportedInstance,
   reportedKey,
 } from '../records/reports/proxy-reports.ts';
@@ -28,9 +28,9 @@ const kindTexts: Readonly<Record<FaultKind, string>> = {
   frozen: 'no response',
 };
 
-export interface HostComplaints {
+export interface HostOutliers {
   readonly node: string;
-  readonly complaints: readonly Complaint[];
+  readonly complaints: readonly OutlierReport[];
 }
 
 /** An instance that fails for some hosts. `requests` and `failed` are theirs. */
@@ -51,7 +51,7 @@ export interface Trouble extends ReportedInstance {
 }
 
 /** `kv`: the record of a DNS responder or proxy. Undefined if it has no complaints. */
-export function hostComplaints({ key, value }: KeyValue, prefix?: string): HostComplaints | undefined {
+export function hostOutliers({ key, value }: KeyValue, prefix?: string): HostOutliers | undefined {
   const complaints = (value.includes('"complaints"') && readerRecords.parse(value)?.complaints) || [];
   return complaints.length === 0
     ? undefined
@@ -60,26 +60,26 @@ export function hostComplaints({ key, value }: KeyValue, prefix?: string): HostC
 
 /** `proxying`: see `proxyingHosts`. Ordered by service and slot. */
 export function troublesOf(
-  reports: Iterable<HostComplaints>,
+  reports: Iterable<HostOutliers>,
   proxying: ReadonlyMap<string, ReadonlySet<string>>,
 ): Trouble[] {
   // A host has one voice, however many records it writes.
-  const byInstance = new Map<string, Map<string, Complaint>>();
+  const byInstance = new Map<string, Map<string, OutlierReport>>();
   for (const { complaints, node } of reports) {
     for (const complaint of complaints) {
       const key = reportedKey(complaint);
-      byInstance.set(key, (byInstance.get(key) ?? new Map<string, Complaint>()).set(node, complaint));
+      byInstance.set(key, (byInstance.get(key) ?? new Map<string, OutlierReport>()).set(node, complaint));
     }
   }
   return [...byInstance].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, byHost]) => troubleOf(byHost, proxying));
 }
 
 function troubleOf(
-  byHost: ReadonlyMap<string, Complaint>,
+  byHost: ReadonlyMap<string, OutlierReport>,
   proxying: ReadonlyMap<string, ReadonlySet<string>>,
 ): Trouble {
   const [all, hosts] = [[...byHost.values()], [...byHost.keys()].sort()];
-  const sum = (of: (complaint: Complaint) => number): number => all.reduce((total, each) => total + of(each), 0);
+  const sum = (of: (complaint: OutlierReport) => number): number => all.reduce((total, each) => total + of(each), 0);
   const votes = (wanted: FaultKind): number => sum(({ failed, kind }) => (kind === wanted ? failed + 1 : 0));
   const { datacenter, id, node, service, slot } = all[0]!;
   const users = proxying.get(labelOfService(service)) ?? new Set();

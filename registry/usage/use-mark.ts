@@ -1,23 +1,23 @@
 // What a cached answer keeps, so that sending it again counts as a use and costs next to nothing.
 
 import { plainAddress } from '../../common/host/address-octets.ts';
-import type { Identity } from '../records/reports/usage-record.ts';
+import type { KnownCaller } from '../records/reports/usage-record.ts';
 import type { UseFlag } from './use-table.ts';
 
 export interface MarkSource {
   /** The services of the containers on this host, by their addresses. */
-  readonly containers: ReadonlyMap<string, Identity>;
+  readonly containers: ReadonlyMap<string, KnownCaller>;
 }
 
 export class UseMark {
   readonly #source: MarkSource;
-  readonly #note: (container: Identity | undefined) => UseFlag | undefined;
+  readonly #note: (container: KnownCaller | undefined) => UseFlag | undefined;
   #flag: UseFlag | undefined;
   /** By the service of the container. */
   #ofContainers: Map<string, UseFlag | undefined> | undefined;
 
   /** `note` puts the use into its table. It is called again only when the use was idle. */
-  constructor(source: MarkSource, note: (container: Identity | undefined) => UseFlag | undefined) {
+  constructor(source: MarkSource, note: (container: KnownCaller | undefined) => UseFlag | undefined) {
     this.#source = source;
     this.#note = note;
   }

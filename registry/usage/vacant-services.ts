@@ -3,8 +3,8 @@
 
 import { firstNames } from '../../common/printable-text.ts';
 import { usageAgeMaxMs } from '../records/lifetimes.ts';
+import type { EmptyService } from '../records/reports/empty-services.ts';
 import { inUseMs, type UsageRecord, type Use, wrongTag } from '../records/reports/usage-record.ts';
-import type { Vacancy } from '../records/reports/vacancy.ts';
 import type { ClusterUsage } from './cluster-usage.ts';
 
 const hostsShown = 3;
@@ -12,7 +12,7 @@ const hostsShown = 3;
 export interface VacancyFacts {
   readonly usage: ClusterUsage;
   /** By label: the services that are known to have lost their instances. */
-  readonly vacancies: ReadonlyMap<string, Vacancy>;
+  readonly vacancies: ReadonlyMap<string, EmptyService>;
   /** Whether the service with this label has an instance, or is retired. */
   readonly isExempt: (label: string) => boolean;
 }

@@ -10,20 +10,20 @@ import { get, put, remove } from '../../common/wire/api/txn.ts';
 import type { TermContext } from '../keeper/keeper-calls.ts';
 import { keeperRecord } from '../records/keeper/keeper-keys.ts';
 import {
-  type Complaint,
   enoughReporters,
+  type OutlierReport,
   reportedKey,
   wellKnownMax,
   wellKnownRecord,
 } from '../records/reports/proxy-reports.ts';
-import type { HostComplaints } from './troubles.ts';
+import type { HostOutliers } from './troubles.ts';
 
 const gatherMs = 100;
 const restMs = 1_000;
 const timeoutMs = 3_000;
 
 /** Equal for complaints that say the same about one instance. Every host that sees errors reads the list, so it is short. */
-function markOf(complaint: Complaint): string {
+function markOf(complaint: OutlierReport): string {
   return hash('sha256', `${reportedKey(complaint)} ${complaint.kind}`, 'base64url').slice(0, 8);
 }
 
@@ -31,7 +31,7 @@ function markOf(complaint: Complaint): string {
 export async function readWellKnown(
   service: Pick<Service, 'txn'>,
   prefix?: string,
-): Promise<(complaint: Complaint) => boolean> {
+): Promise<(complaint: OutlierReport) => boolean> {
   const success = [
     get({ key: Buffer.from(wellKnownRecord.under(prefix).key()), serializable: true }),
     get({ key: Buffer.from(keeperRecord.under(prefix).key()), serializable: true, keysOnly: true }),
@@ -52,7 +52,7 @@ export async function readWellKnown(
 export class WellKnownList {
   readonly #context: TermContext;
   readonly #task: Task;
-  #reports: ReadonlyMap<string, HostComplaints> = new Map();
+  #reports: ReadonlyMap<string, HostOutliers> = new Map();
   /** What this keeper has written. Undefined after a write that may have failed. */
   #written: string | undefined = '[]';
 
@@ -61,7 +61,7 @@ export class WellKnownList {
     this.#task = new Task(context, { name: 'list the well-known errors', isPatient: true, run: () => this.#write() });
   }
 
-  see(reports: ReadonlyMap<string, HostComplaints>): void {
+  see(reports: ReadonlyMap<string, HostOutliers>): void {
     this.#reports = reports;
     if (reports.size >= enoughReporters || this.#written !== '[]') this.#task.want(gatherMs);
   }

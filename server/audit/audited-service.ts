@@ -3,7 +3,7 @@
 
 import { Fifo } from '../../common/runtime/fifo.ts';
 import type { Call, Outbound } from '../../common/wire/api/call.ts';
-import { decorated, type StreamCall, type UnaryCall } from '../../common/wire/api/decorated-service.ts';
+import { decorated, type StreamCall, type UnaryFunction } from '../../common/wire/api/decorated-service.ts';
 import type { ResponseHeader, WatchResponse } from '../../common/wire/api/generated/messages.ts';
 import type { MethodName, Service } from '../../common/wire/api/generated/service.ts';
 import { proxyClientsName, proxyPathName } from '../../common/wire/api/proxy-path.ts';
@@ -45,7 +45,7 @@ export function auditedService(service: Service, options: AuditedServiceOptions)
   });
 }
 
-function unary(handler: UnaryCall, name: MethodName, options: AuditedServiceOptions): UnaryCall {
+function unary(handler: UnaryFunction, name: MethodName, options: AuditedServiceOptions): UnaryFunction {
   return (request, call) => {
     // Looked up before the call: it may change the password, and end the token.
     const record = new CallRecord(name, call, options);

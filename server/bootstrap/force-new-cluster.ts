@@ -6,17 +6,17 @@
 import { StartError } from '../../common/runtime/role.ts';
 import { decode, encode } from '../../common/wire/protobuf/codec.ts';
 import { MemberRow, MembershipCommand, MembershipCommandKind } from '../commands/generated/commands.ts';
-import type { HardState, LogEntry } from '../storage/wal/log-entry.ts';
+import type { LogEntry, StoredHardState } from '../storage/wal/log-entry.ts';
 
 export interface LogToFork {
   readonly entries: readonly LogEntry[];
-  readonly hardState: HardState;
+  readonly hardState: StoredHardState;
   readonly lastIndex: number;
 }
 
 export interface Fork {
   readonly entries: readonly LogEntry[];
-  readonly hardState: HardState;
+  readonly hardState: StoredHardState;
 }
 
 /**

@@ -3,8 +3,7 @@
 // wonder why nothing happens. These warnings say what differs, and which command has the intended
 // effect.
 
-import type { BootstrapConfig } from './bootstrap-source.ts';
-import { ignoredDiscovery } from './bootstrap-source.ts';
+import { type BootstrapConfig, ignoredDiscovery } from './bootstrap-source.ts';
 import type { PlannedMember } from './planned-members.ts';
 import { normalUrl } from './url-equality.ts';
 import type { UrlsMap } from './urls-map.ts';

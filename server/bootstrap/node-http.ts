@@ -1,8 +1,7 @@
 // The HTTP requests of a bootstrap: plain or TLS, directly or through an HTTP proxy (--discovery-proxy).
 // Every exchange has its own connection.
 
-import type { OutgoingRequest } from '../../common/http/send-request.ts';
-import { fetchText, sendRequest } from '../../common/http/send-request.ts';
+import { fetchText, type OutgoingRequest, sendRequest } from '../../common/http/send-request.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import { type ClientTls, defaultClientTls } from '../../common/tls/client-tls.ts';

@@ -3,7 +3,8 @@
 // answers both.
 
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { isMapping, objectIn } from '../../common/runtime/json-in.ts';
+import { objectIn } from '../../common/runtime/json-in.ts';
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { endpointsPath } from '../peer/peer-socket.ts';
 import { peerTarget } from '../peer/peer-target.ts';

@@ -21,7 +21,7 @@ import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { createdAt, putWith } from '../../common/wire/api/txn.ts';
 import { type InnerService, innerCall } from './inner-call.ts';
 import { Observation } from './observation.ts';
-import { asEtcdTells, inCreationOrder, linePrefix, type Place, PlaceLost, WaitingLine } from './waiting-line.ts';
+import { asEtcdTells, inCreationOrder, type LinePosition, linePrefix, PlaceLost, WaitingLine } from './waiting-line.ts';
 
 type ElectionCalls = 'campaign' | 'proclaim' | 'leader' | 'observe' | 'resign';
 
@@ -38,7 +38,7 @@ export class ElectionService implements Pick<Service, ElectionCalls> {
   /** Returns once the caller is the leader. As in etcd, the header is that of joining the line. */
   async campaign({ name, lease, value }: CampaignRequest, call: Call): Promise<CampaignResponse> {
     const line = new WaitingLine(this.#service, call, name);
-    let place: Place | undefined;
+    let place: LinePosition | undefined;
     try {
       place = await line.join(lease, value);
       line.checkCancelled();

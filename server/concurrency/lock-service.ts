@@ -13,7 +13,7 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { emptyBytes } from '../../common/wire/protobuf/wire.ts';
 import { type InnerService, innerCall } from './inner-call.ts';
-import { asEtcdTells, type Place, PlaceLost, WaitingLine } from './waiting-line.ts';
+import { asEtcdTells, type LinePosition, PlaceLost, WaitingLine } from './waiting-line.ts';
 
 export class LockService implements Pick<Service, 'lock' | 'unlock'> {
   readonly #service: InnerService;
@@ -26,7 +26,7 @@ export class LockService implements Pick<Service, 'lock' | 'unlock'> {
   /** If the lease already holds the lock, returns at once with the same key. */
   async lock({ name, lease }: LockRequest, call: Call): Promise<LockResponse> {
     const line = new WaitingLine(this.#service, call, name);
-    let place: Place | undefined;
+    let place: LinePosition | undefined;
     try {
       place = await line.join(lease, emptyBytes);
       line.checkCancelled();

@@ -31,7 +31,7 @@ import { waitForDeletion } from './key-watch.ts';
 const sessionTtlSeconds = 60;
 
 /** A contender's place in the line. */
-export interface Place {
+export interface LinePosition {
   readonly key: Buffer;
   readonly lease: bigint;
   /**
@@ -68,7 +68,7 @@ export class WaitingLine {
   /**
    * Joins the line, or finds the place that the lease already has. Lease 0 requests a new lease.
    */
-  async join(lease: bigint, value: Buffer): Promise<Place> {
+  async join(lease: bigint, value: Buffer): Promise<LinePosition> {
     const id = await this.session(lease);
     // Joining costs more the longer the line is, so do not join for a client that has left.
     this.checkCancelled();
@@ -109,7 +109,7 @@ export class WaitingLine {
    * Rejects if the call is canceled or the place is lost (etcd notices the loss only when the wait
    * ends).
    */
-  async turn(place: Place): Promise<ResponseHeader> {
+  async turn(place: LinePosition): Promise<ResponseHeader> {
     let stop: ((error: Error) => void) | undefined;
     this.#call.onCancel(() => stop?.(apiError('requestCancelled')));
     for (;;) {
@@ -131,7 +131,7 @@ export class WaitingLine {
    * Gives up `place`, if there is one, and revokes the lease granted for it, which nobody else
    * knows. If that fails, the lease expires by itself.
    */
-  async leave(place: Place | undefined): Promise<void> {
+  async leave(place: LinePosition | undefined): Promise<void> {
     try {
       if (this.#ownLease !== 0n) {
         await this.#service.leaseRevoke(LeaseRevokeRequest.create({ id: this.#ownLease }), this.#inner);

@@ -6,7 +6,7 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import { type Permission, PermissionType } from '../../common/wire/api/generated/messages.ts';
 import type { SignInRecord } from '../../registry/records/access/sign-in-records.ts';
 import { joinPrefix } from '../../registry/records/declaration.ts';
-import { kvRecords } from '../../registry/records/kv/kv-layout.ts';
+import { kvRecords } from '../../registry/records/kv/kv-records.ts';
 import { ownPrefixes } from '../../registry/records/record-kinds.ts';
 import { subscriptionRecords } from '../../registry/records/reports/proxy-reports.ts';
 import { coveredBy, type UserRanges } from '../auth/user-ranges.ts';

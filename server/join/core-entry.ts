@@ -13,7 +13,7 @@ import type { CoreNode } from '../node/core-node.ts';
 import type { FirstMembers } from '../node/durable-state.ts';
 import type { GivenAuthority } from './first-secrets.ts';
 
-export type Entry = Omit<CoreState, 'kind' | 'name' | 'address'>;
+export type EntryState = Omit<CoreState, 'kind' | 'name' | 'address'>;
 
 export interface Applicant extends JoinEnvironment {
   readonly files: MachineFiles<CoreState>;
@@ -30,13 +30,13 @@ export interface Applicant extends JoinEnvironment {
 export function foundingEntry(
   own: GivenAuthority,
   { hasData, lifeMs }: { hasData: boolean; lifeMs: number | undefined },
-): Entry {
+): EntryState {
   const authority = { ...own.authority, certificateLifeMs: lifeMs ?? own.authority.certificateLifeMs };
   return { ...own, authority, others: [], isFounder: !hasData, allowsPasswords: !hasData };
 }
 
 /** Without a token, the node's own key is its credential. Rejects with a StartError. */
-export async function joiningEntry(applicant: Applicant, token: JoinToken | undefined): Promise<Entry> {
+export async function joiningEntry(applicant: Applicant, token: JoinToken | undefined): Promise<EntryState> {
   const { files, log, lostId, name, ownEndpoints, peerUrls, saved } = applicant;
   const body: CoreRequest = { name, secret: token?.secret, peerUrls, memberId: lostId };
   const isOther = (endpoint: string): boolean => !ownEndpoints.includes(endpoint);

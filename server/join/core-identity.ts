@@ -3,22 +3,21 @@
 
 import { createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { coreUser, rootName } from '../../access/etcd-roles/wanted-access.ts';
-import type { CoreState } from '../../access/identity/core-machine.ts';
-import { learned } from '../../access/identity/core-machine.ts';
-import type { Signer, Subject } from '../../access/trust/authority.ts';
+import { type CoreState, learned } from '../../access/identity/core-machine.ts';
 import {
   digestOf,
   keyDigest,
   keyPem,
   renewalAfterMs,
+  type Signer,
+  type Subject,
   signed,
   signerOf,
   trustedPem,
 } from '../../access/trust/authority.ts';
 import type { FileContents } from '../../access/trust/machine-disk.ts';
 import type { MachineFiles } from '../../access/trust/machine-files.ts';
-import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { StartError } from '../../common/runtime/role.ts';
+import { type RoleEnvironment, StartError } from '../../common/runtime/role.ts';
 
 export interface CoreIdentityOptions extends Pick<RoleEnvironment, 'clock' | 'random'> {
   readonly files: MachineFiles<CoreState>;

@@ -27,7 +27,7 @@ import { dataDirOf, type ServerConfig, serverConfig } from '../options/server-co
 import type { ServerValues } from '../options/server-options.ts';
 import { defaultPeerLimits } from '../peer/limits.ts';
 import { holdsMember } from '../proxy-mode/choose-mode.ts';
-import { type Entry, firstMembersOf, foundingEntry, joiningEntry } from './core-entry.ts';
+import { type EntryState, firstMembersOf, foundingEntry, joiningEntry } from './core-entry.ts';
 import { awaitGroup, type CoreGroup, isRunning } from './core-group.ts';
 import { CoreIdentity, clientsCaFile } from './core-identity.ts';
 import {
@@ -159,7 +159,11 @@ async function ownAddress(token: JoinToken | undefined, { log }: RoleEnvironment
   return address;
 }
 
-async function entryOf(start: Start, token: JoinToken | undefined, firstTokens: readonly JoinToken[]): Promise<Entry> {
+async function entryOf(
+  start: Start,
+  token: JoinToken | undefined,
+  firstTokens: readonly JoinToken[],
+): Promise<EntryState> {
   const { config, clock, given, hasData, saved } = start;
   const isInGroup = given.coreNodes !== undefined;
   if (hasData && saved === undefined && isInGroup) return adoptInGroup(start, groupOf(start, firstTokens));
@@ -201,11 +205,11 @@ function secondClusterText(joinedFile: string): string {
   );
 }
 
-function newEntry(start: Start): Entry {
+function newEntry(start: Start): EntryState {
   return foundingEntry(ownAuthority(start, true), { hasData: start.hasData, lifeMs: start.given.certLifetime });
 }
 
-async function restoredEntry(start: Start): Promise<Entry> {
+async function restoredEntry(start: Start): Promise<EntryState> {
   const { given, saved } = start;
   // A node that has lost only its data may have the last copy of the CA's key.
   const kept =
@@ -225,7 +229,7 @@ function ownAuthority({ clock, given, hasData, random }: Start, isNew: boolean):
   return givenAuthority([first], first.key, nowMs);
 }
 
-function join(start: Start, token: JoinToken | undefined): Promise<Entry> {
+function join(start: Start, token: JoinToken | undefined): Promise<EntryState> {
   const { config, hasData } = start;
   const place = {
     ownEndpoints: endpointsOf(config.node.clientUrls),
@@ -262,7 +266,7 @@ async function tokenOfGroup(group: CoreGroup, key: KeyObject): Promise<JoinToken
 }
 
 /** The node has data, but no CA. All nodes of a group take that of --init-dir, so none needs a leader for it. */
-async function adoptInGroup(start: Start, { others, token }: CoreGroup): Promise<Entry> {
+async function adoptInGroup(start: Start, { others, token }: CoreGroup): Promise<EntryState> {
   const acceptsPlaintext = start.config.listenPeers.some(({ secure }) => !secure);
   if (acceptsPlaintext || others.length === 0) return newEntry(start);
   if (await isRunning(token, start)) return join(start, token);
@@ -275,7 +279,7 @@ async function adoptInGroup(start: Start, { others, token }: CoreGroup): Promise
 /** A member that changed its CA alone would be cut off from the others. */
 function refuseOtherAuthority(
   { peerTrustedCaFile, trustedCaFile, certFile, peerCertFile }: ServerValues,
-  { authority }: Entry,
+  { authority }: EntryState,
 ): void {
   if (certFile === '' && peerCertFile === '') return;
   const flag = peerTrustedCaFile === '' ? '--trusted-ca-file' : '--peer-trusted-ca-file';

@@ -1,17 +1,23 @@
 // Gives a joined host its user and role, the right to each service that it asks for, and takes away what an
 // earlier token gave. They are the same that `rollcall auth setup` would make.
-// access/identity/host-rights.ts and unused-rights.ts decide.
+// access/identity/host-permissions.ts and unused-permissions.ts decide.
 
 import type { ExistingAccess } from '../../access/etcd-roles/access-plan.ts';
 import { agentUser, guardAccess, type WantedAccess } from '../../access/etcd-roles/wanted-access.ts';
 import { notRecorded } from '../../access/identity/admit-host.ts';
 import type { Received } from '../../access/identity/host-case.ts';
-import { afterGrant, allowsGuarded, dueAccess, excessIn, servicesIn } from '../../access/identity/host-rights.ts';
-import { type NamedRight, rangesOf, rightsIn, roomFor, spareRights } from '../../access/identity/unused-rights.ts';
+import { afterGrant, allowsGuarded, dueAccess, excessIn, servicesIn } from '../../access/identity/host-permissions.ts';
+import {
+  type NamedPermission,
+  permissionsIn,
+  rangesOf,
+  roomFor,
+  sparePermissions,
+} from '../../access/identity/unused-permissions.ts';
 import { changeRecords } from '../../access/join/end-access.ts';
 import type { JoinStore } from '../../access/join/join-store.ts';
 import { allowsService, serviceNamesLimit } from '../../access/trust/join-records.ts';
-import { JoinRefused, type RightsAnswer, type RightsRequest } from '../../access/trust/join-routes.ts';
+import { JoinRefused, type PermissionsAnswer, type PermissionsRequest } from '../../access/trust/join-routes.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Permission } from '../../common/wire/api/generated/messages.ts';
 import { type HostRecord, hostRecords, removalRecords } from '../../registry/records/access/join-records.ts';
@@ -47,14 +53,14 @@ export async function settleRole(parts: RoleParts, node: string, host: HostRecor
   await store.deleteAll(keys);
   const due = dueAccess(node, host, [], parts.foreignPrefixes);
   const existing = await store.accessOf(due);
-  if (rightsIn(existing.roles.get(agentUser(node)) ?? [], node).length > spareRights) parts.onLargeRole(node);
+  if (permissionsIn(existing.roles.get(agentUser(node)) ?? [], node).length > sparePermissions) parts.onLargeRole(node);
   await grant(parts, { node, host }, due, existing);
 }
 
 export async function grantServices(
   parts: RoleParts,
-  { guarded, key, node, services }: Received<RightsRequest>,
-): Promise<RightsAnswer> {
+  { guarded, key, node, services }: Received<PermissionsRequest>,
+): Promise<PermissionsAnswer> {
   const { store } = parts;
   const name = agentUser(node);
   // Together, so that they share one round of the leader.
@@ -97,13 +103,13 @@ async function grant(
 async function makeRoom(
   parts: RoleParts,
   holder: HostRole,
-  kind: NamedRight['kind'],
+  kind: NamedPermission['kind'],
   wanted: readonly string[],
 ): Promise<void> {
   const { host, node, role } = holder;
-  const rights = rightsIn(role, node);
+  const rights = permissionsIn(role, node);
   const others = rights.filter((right) => right.kind !== kind || !wanted.includes(right.name));
-  if (others.length > spareRights) parts.onLargeRole(node);
+  if (others.length > sparePermissions) parts.onLargeRole(node);
   const max = isSyncNode(node) ? syncServicesMax : hostServicesMax;
   let { candidates, lacking } = roomFor(host, rights, { kind, max, wanted });
   for (let start = 0; lacking > 0 && start < candidates.length; start += rightsPerStep) {
@@ -125,9 +131,9 @@ async function makeRoom(
 export async function without(
   { store }: RoleParts,
   node: string,
-  rights: readonly NamedRight[],
+  rights: readonly NamedPermission[],
   which: 'keys' | 'traces',
-): Promise<NamedRight[]> {
+): Promise<NamedPermission[]> {
   const found = await store.haveKeys(rights.map((right) => rangesOf(node, right)[which]));
   return rights.filter((_, index) => !found[index]);
 }
@@ -136,14 +142,18 @@ export async function without(
 export function revokeRights(
   { store }: RoleParts,
   { node, role }: HostRole,
-  rights: readonly NamedRight[],
+  rights: readonly NamedPermission[],
 ): Promise<void> {
   const permissions = rights.flatMap((right) => rangesOf(node, right).permissions);
   return store.revoke(agentUser(node), role.length, permissions);
 }
 
 /** The host may have used a right just before it went. It gets that one back, so its instance stays. */
-export async function restoreUsed(parts: RoleParts, holder: HostRole, revoked: readonly NamedRight[]): Promise<void> {
+export async function restoreUsed(
+  parts: RoleParts,
+  holder: HostRole,
+  revoked: readonly NamedPermission[],
+): Promise<void> {
   const { node } = holder;
   const unused = await without(parts, node, revoked, 'keys');
   const permissions = revoked.flatMap((right) => (unused.includes(right) ? [] : rangesOf(node, right).permissions));

@@ -65,7 +65,7 @@ export function hostRequest(fields: Fields): join.HostRequest {
   };
 }
 
-export function rightsRequest(fields: Fields): join.RightsRequest {
+export function rightsRequest(fields: Fields): join.PermissionsRequest {
   const [node, { guarded }] = [text(fields.node, 'node', nodeName), fields];
   if (Array.isArray(guarded))
     return { node, services: [], guarded: guarded.length === 0 ? [] : list(guarded, 'guarded', label) };

@@ -3,7 +3,7 @@
 
 import type { TLSSocket } from 'node:tls';
 import type { JoinStore } from '../../access/join/join-store.ts';
-import { dropLeftPlaces, leftPlacesEveryMs, type Silences } from '../../access/join/left-places.ts';
+import { dropLeftEndpoints, leftEndpointsEveryMs, type Silences } from '../../access/join/left-endpoints.ts';
 import type { JoinEnvironment } from '../../access/trust/join-exchange.ts';
 import { joinPaths } from '../../access/trust/join-routes.ts';
 import { endpointUrl } from '../../access/trust/machine-files.ts';
@@ -95,11 +95,11 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
       const { store, view } = duties;
       const isRemoved = (name: string): boolean => view.records.removals.has(name) && !view.records.hosts.has(name);
       const facts = { isRemoved, log: options.log, nowMs: clock.monotonicMs(), reach };
-      silences = node.raft.role === 'leader' ? await dropLeftPlaces(store, silences, facts) : new Map();
-      return leftPlacesEveryMs;
+      silences = node.raft.role === 'leader' ? await dropLeftEndpoints(store, silences, facts) : new Map();
+      return leftEndpointsEveryMs;
     },
   });
-  leftPlaces.want(leftPlacesEveryMs);
+  leftPlaces.want(leftEndpointsEveryMs);
   // An operator has added this learner, and decides when it votes.
   void node.joined.then(
     () => place === undefined && node.membership.learners.includes(node.identity.memberId) && onReady(),

@@ -20,7 +20,7 @@ export function newOwnHost({ clock, random }: RoleEnvironment): CoreState['ownHo
   return { secret: newSecret(random), createdMs: clock.wallMs() };
 }
 
-export interface Offer {
+export interface OwnHostOffer {
   readonly path: string;
   readonly identity: CoreIdentity;
   /** `host:port` of this node. */
@@ -30,7 +30,7 @@ export interface Offer {
 }
 
 /** Records the token once, so that its deletion is final. The file exists afterwards exactly if the token is valid. */
-export async function offerToOwnHost({ endpoint, identity, nowMs, path, store }: Offer): Promise<void> {
+export async function offerToOwnHost({ endpoint, identity, nowMs, path, store }: OwnHostOffer): Promise<void> {
   const { authority, ownHost } = identity.state;
   if (ownHost === undefined || Math.abs(nowMs - ownHost.createdMs) >= lifeMs) return removeFile(path);
   const { createdMs, secret } = ownHost;

@@ -2,8 +2,7 @@
 // another place, and starts again, all within its process.
 
 import { JoinRefused } from '../../access/trust/join-routes.ts';
-import type { RunningRole } from '../../common/runtime/role.ts';
-import { RoleOver } from '../../common/runtime/role.ts';
+import { RoleOver, type RunningRole } from '../../common/runtime/role.ts';
 
 export interface RunningMember extends RunningRole {
   /** After its removal: its id in hex, if it had not started yet. */

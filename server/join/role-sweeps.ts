@@ -1,8 +1,13 @@
 // Takes back, in the background, the rights to names that a host no longer uses. A role grows only by a request of its
-// host, so the member that answers one looks at that role. access/identity/unused-rights.ts decides.
+// host, so the member that answers one looks at that role. access/identity/unused-permissions.ts decides.
 
 import { agentUser } from '../../access/etcd-roles/wanted-access.ts';
-import { isRegainable, type NamedRight, rightsIn, sweepOf } from '../../access/identity/unused-rights.ts';
+import {
+  isRegainable,
+  type NamedPermission,
+  permissionsIn,
+  sweepOf,
+} from '../../access/identity/unused-permissions.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { hostRecords } from '../../registry/records/access/join-records.ts';
 import type { CoreNode } from '../node/core-node.ts';
@@ -28,7 +33,7 @@ export class RoleSweeps {
   /** By node, the earliest first. */
   readonly #looks = new Map<string, Look>();
   /** Rights that may be revoked, and that the host may have used a moment before. */
-  #inDoubt: { readonly holder: HostRole; readonly rights: readonly NamedRight[] } | undefined;
+  #inDoubt: { readonly holder: HostRole; readonly rights: readonly NamedPermission[] } | undefined;
   readonly #task: Task;
 
   constructor(parts: SweepParts) {
@@ -74,7 +79,7 @@ export class RoleSweeps {
     const host = records.hosts.get(node);
     if (host === undefined || host.formerRights !== undefined) return;
     const holder = { node, host, role };
-    const regainable = rightsIn(role, node).filter((right) => isRegainable(host, right));
+    const regainable = permissionsIn(role, node).filter((right) => isRegainable(host, right));
     const { due, waiting } = sweepOf(await this.#unused(node, regainable), before);
     for (let start = 0; start < due.length && !this.#task.isStopped; start += rightsPerStep) {
       const rights = await this.#unused(node, due.slice(start, start + rightsPerStep));
@@ -85,7 +90,7 @@ export class RoleSweeps {
     if (waiting.size > 0) this.note(node, waiting);
   }
 
-  async #unused(node: string, rights: readonly NamedRight[]): Promise<NamedRight[]> {
+  async #unused(node: string, rights: readonly NamedPermission[]): Promise<NamedPermission[]> {
     return without(this.#parts, node, await without(this.#parts, node, rights, 'keys'), 'traces');
   }
 

@@ -2,13 +2,13 @@
 // turn, with their newest values in memory. It records the current state of each key and encodes
 // the answer from that. mvcc-reader.ts and range-chunks.ts handle everything else.
 
-import type {
-  KeyValue,
-  RangeRequest,
-  RangeResponse,
-  ResponseHeader,
+import {
+  ResponseHeader as headerCodec,
+  type KeyValue,
+  type RangeRequest,
+  type RangeResponse,
+  type ResponseHeader,
 } from '../../common/wire/api/generated/messages.ts';
-import { ResponseHeader as headerCodec } from '../../common/wire/api/generated/messages.ts';
 import { isFiltered, isKeyOrder } from '../../common/wire/api/range-filters.ts';
 import { SelfEncoded } from '../../common/wire/protobuf/self-encoded.ts';
 import {

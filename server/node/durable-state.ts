@@ -13,7 +13,7 @@ import type { KeyValueStore } from '../storage/key-value-store.ts';
 import { memberRange } from '../storage/keys.ts';
 import { decodeIdentity, encodeIdentity, type Identity } from '../storage/log-identity.ts';
 import type { LogDisk } from '../storage/wal/log-disk.ts';
-import type { HardState, LogEntry, LogPosition } from '../storage/wal/log-entry.ts';
+import type { LogEntry, LogPosition, StoredHardState } from '../storage/wal/log-entry.ts';
 import { createLog, logExists, type OpenedLog, openLog } from '../storage/wal/open-log.ts';
 import type { WriteAheadLog } from '../storage/wal/write-ahead-log.ts';
 import { appliedPosition } from './state.ts';
@@ -43,7 +43,7 @@ export interface Bootstrap {
 export interface DurableState {
   readonly identity: Identity;
   readonly log: WriteAheadLog;
-  readonly hardState: HardState;
+  readonly hardState: StoredHardState;
   /** The last entry in the state store. */
   readonly applied: LogPosition;
   /** The entry before the first of `entries`. */
@@ -253,7 +253,7 @@ async function standAlone(
 
 function append(
   log: WriteAheadLog,
-  batch: { readonly entries: readonly LogEntry[]; readonly hardState: HardState },
+  batch: { readonly entries: readonly LogEntry[]; readonly hardState: StoredHardState },
 ): Promise<void> {
   return new Promise((resolve, reject) => {
     log.append(batch, (error) => (error === null ? resolve() : reject(error)));

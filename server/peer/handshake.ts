@@ -42,7 +42,7 @@ export interface ProtocolRange {
 export const authProtocol = 2;
 
 /** What the dialed member reports about itself, whether it accepts or refuses. */
-export interface Answer {
+export interface HandshakeAnswer {
   readonly clusterId: bigint;
   readonly memberId: bigint;
   readonly protocol: ProtocolRange;
@@ -135,7 +135,7 @@ export function readGreeting(headers: IncomingHttpHeaders): Greeting | string {
   return wrong.length === 0 ? greeting : `missing or malformed: ${wrong.join(', ')}`;
 }
 
-export function answerHeaders(answer: Answer): Record<string, string> {
+export function answerHeaders(answer: HandshakeAnswer): Record<string, string> {
   return {
     'x-etcd-cluster-id': hexId(answer.clusterId),
     'x-server-from': hexId(answer.memberId),
@@ -144,7 +144,7 @@ export function answerHeaders(answer: Answer): Record<string, string> {
   };
 }
 
-export function refusalHeaders(answer: Answer, { reason }: Refusal): Record<string, string> {
+export function refusalHeaders(answer: HandshakeAnswer, { reason }: Refusal): Record<string, string> {
   return { ...answerHeaders(answer), 'x-rollcall-refusal': reason };
 }
 
@@ -154,7 +154,7 @@ export function statusOf({ reason }: Refusal): number {
 
 /** What the dialed member knows about the cluster. */
 export interface LocalView {
-  readonly answer: Answer;
+  readonly answer: HandshakeAnswer;
   readonly membershipIndex: number;
   isMember(id: bigint): boolean;
   isRemoved(id: bigint): boolean;

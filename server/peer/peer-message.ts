@@ -6,7 +6,7 @@
 import type { Message } from '../raft/message.ts';
 
 /** Commands of one turn for the leader to propose. */
-export interface Proposal {
+export interface ProposalMessage {
   readonly kind: 'proposal';
   /**
    * Chosen by the sender and never reused, not even after a restart, so that answers to a previous
@@ -73,7 +73,7 @@ export interface Answer {
 }
 
 export type DriverMessage =
-  | Proposal
+  | ProposalMessage
   | ProposalDone
   | ProposalFailed
   | KeepAlive

@@ -8,9 +8,9 @@ import type { Logger } from '../../common/log.ts';
 import { assert } from '../../common/runtime/assert.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import {
-  type Answer,
   answerHeaders,
   type Greeting,
+  type HandshakeAnswer,
   hexId,
   judgeGreeting,
   type LocalView,
@@ -40,7 +40,7 @@ import {
 export class PeerTransport {
   readonly #options: PeerTransportOptions;
   readonly #limits: PeerLimits;
-  #answer: Answer;
+  #answer: HandshakeAnswer;
   readonly #incarnation: bigint;
   readonly #local: LocalView;
   readonly #refusals: RefusalLog;

@@ -9,7 +9,7 @@ import * as v from 'valibot';
 import type { Logger } from '../../common/log.ts';
 import * as field from '../../common/records/fields.ts';
 import { ensureDirectory, replaceFile } from '../../common/runtime/disk/durable-files.ts';
-import { isMapping } from '../../common/runtime/json-in.ts';
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { isPeerUrl } from '../peer/peer-target.ts';

@@ -27,7 +27,7 @@ import {
   type Outcome,
   withoutAnswer,
 } from './forwarded-results.ts';
-import type { DriverMessage, Peers } from './peers.ts';
+import type { OutgoingMessage, Peers } from './peers.ts';
 import { answerRenewals } from './renewal-batches.ts';
 
 const remainingName = 'remainingTtl';
@@ -63,7 +63,7 @@ interface Waiting {
   /** A renewal may be sent again, so it does not wait for a leader that has been replaced. */
   readonly isRenewal: boolean;
   /** Returns whether this message completes the answer. */
-  readonly take: (message: DriverMessage) => boolean;
+  readonly take: (message: OutgoingMessage) => boolean;
   readonly done: () => void;
   readonly fail: (error: Error) => void;
 }
@@ -117,7 +117,7 @@ export class Forwarder {
     const deadlineMs = clock.monotonicMs() + requestTimeoutMs;
     const answers = new ForwardedAnswers(commands);
     this.pendingCommands += commands.length;
-    const request = (id: bigint): DriverMessage => ({
+    const request = (id: bigint): OutgoingMessage => ({
       kind: 'proposal',
       id,
       commands: encode(CommandBatch, { commands: [...commands] }),
@@ -153,9 +153,9 @@ export class Forwarder {
     return answer.body;
   }
 
-  async #ask(to: bigint, request: (id: bigint) => DriverMessage, longerMs = 0): Promise<DriverMessage> {
-    let answer: DriverMessage | undefined;
-    const take = (message: DriverMessage): boolean => {
+  async #ask(to: bigint, request: (id: bigint) => OutgoingMessage, longerMs = 0): Promise<OutgoingMessage> {
+    let answer: OutgoingMessage | undefined;
+    const take = (message: OutgoingMessage): boolean => {
       answer = message;
       return true;
     };
@@ -167,7 +167,7 @@ export class Forwarder {
   #exchange(
     to: bigint,
     weight: number,
-    request: (id: bigint) => DriverMessage,
+    request: (id: bigint) => OutgoingMessage,
     take: Waiting['take'],
     longerMs = 0,
   ): Promise<void> {
@@ -233,7 +233,7 @@ export class Forwarder {
   // ---- both sides
 
   /** Handles a message from another member's driver. */
-  receive(from: bigint, message: DriverMessage): void {
+  receive(from: bigint, message: OutgoingMessage): void {
     switch (message.kind) {
       case 'proposal':
         this.#serveProposal(from, message.id, message.commands);
@@ -265,7 +265,7 @@ export class Forwarder {
     waiting.fail(knownError(error));
   }
 
-  #answered(from: bigint, message: DriverMessage): void {
+  #answered(from: bigint, message: OutgoingMessage): void {
     const { id } = message;
     const waiting = this.#waitingFor(from, id);
     if (waiting === undefined) return;
@@ -318,7 +318,7 @@ export class Forwarder {
     );
   }
 
-  #serveQuestion(from: bigint, { id, name, body }: DriverMessage & { kind: 'question' }): void {
+  #serveQuestion(from: bigint, { id, name, body }: OutgoingMessage & { kind: 'question' }): void {
     const answerer = this.#answers.get(name);
     if (answerer === undefined) return;
     answer(

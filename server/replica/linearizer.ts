@@ -5,11 +5,11 @@
 import type { MaybePromise } from '../../common/wire/api/call.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import type { ApplyLoop } from './apply-loop.ts';
-import type { ReadRounds } from './read-rounds.ts';
+import type { ReadBatches } from './read-rounds.ts';
 import type { ReplicaOptions } from './replica-options.ts';
 
 export interface LinearizerOptions extends Pick<ReplicaOptions, 'raft' | 'clock' | 'leases' | 'requestTimeoutMs'> {
-  readonly rounds: Pick<ReadRounds, 'join' | 'nextConfirmed'>;
+  readonly rounds: Pick<ReadBatches, 'join' | 'nextConfirmed'>;
   readonly applyLoop: Pick<ApplyLoop, 'isInterrupted' | 'mayRevoke'>;
   readonly isLeading: () => boolean;
   readonly isStopped: () => boolean;

@@ -5,13 +5,13 @@ import type { PeerMessage } from '../peer/peer-message.ts';
 import type { Message } from '../raft/message.ts';
 
 /** Messages between drivers; the link adds sender and receiver. */
-export type DriverMessage = Exclude<PeerMessage, Message>;
+export type OutgoingMessage = Exclude<PeerMessage, Message>;
 
 export interface Peers {
   /** Sends a message of the core to `message.to`. */
   sendMessage(message: Message): void;
   /** False means that the message was certainly not sent. True is no guarantee. */
-  sendDriver(to: bigint, message: DriverMessage): boolean;
+  sendDriver(to: bigint, message: OutgoingMessage): boolean;
   /** Sends queued messages now instead of at the end of the turn. */
   flush?(): void;
 }

@@ -50,7 +50,7 @@ export class ReadRound {
   }
 }
 
-export class ReadRounds {
+export class ReadBatches {
   /** How many rounds have been confirmed and applied. */
   overCount = 0;
   readonly #raft: Raft;

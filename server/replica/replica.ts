@@ -25,9 +25,9 @@ import { Linearizer } from './linearizer.ts';
 import { LogRelease } from './log-release.ts';
 import { LogWrites } from './log-writes.ts';
 import { MemberLag } from './member-lag.ts';
-import type { DriverMessage } from './peers.ts';
+import type { OutgoingMessage } from './peers.ts';
 import { Proposer } from './proposer.ts';
-import { ReadRounds } from './read-rounds.ts';
+import { ReadBatches } from './read-rounds.ts';
 import { Replay } from './replay.ts';
 import type { ReplicaOptions } from './replica-options.ts';
 import { Ticks } from './ticks.ts';
@@ -45,7 +45,7 @@ export class Replica {
   readonly #proposer: Proposer;
   readonly #questions: LeaderQuestions;
   readonly #forwarder: Forwarder;
-  readonly #reads: ReadRounds;
+  readonly #reads: ReadBatches;
   readonly #linearizer: Linearizer;
   readonly #ticks: Ticks;
   readonly #patience: LeaderPatience;
@@ -63,7 +63,7 @@ export class Replica {
     const { raft, clock, log, peers, tickMs: retryMs, onFailure } = options;
     this.options = options;
     this.#raft = raft;
-    this.#reads = new ReadRounds(raft);
+    this.#reads = new ReadBatches(raft);
     this.#ticks = new Ticks(options);
     this.#patience = new LeaderPatience(options);
     this.knownLeader = new KnownLeader(options);
@@ -174,7 +174,7 @@ export class Replica {
     if (this.#stopped) return;
     if (from === this.#lostLeader) this.#lostLeader = undefined;
     if (!('term' in message)) {
-      this.#forwarder.receive(from, message satisfies DriverMessage);
+      this.#forwarder.receive(from, message satisfies OutgoingMessage);
       return;
     }
     const lost = ownLostData(this.#raft, message);

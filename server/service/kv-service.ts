@@ -40,7 +40,7 @@ import type { Clients } from './client-limits.ts';
 import type { Headers } from './headers.ts';
 import { isLook, LookLimit } from './look-limit.ts';
 import { RangeStream } from './range-stream.ts';
-import type { ReadTurns, SlicedWork } from './read-turns.ts';
+import type { ReadTurns, SlicedRead } from './read-turns.ts';
 import { checkDeleteRange, checkPut, checkRange, checkTxn, isReadOnly, isSerializable } from './request-checks.ts';
 import { isSliceable, readSliced } from './sliced-range.ts';
 import { checkTxnWork } from './txn-work.ts';
@@ -89,7 +89,7 @@ export class KvService implements Pick<Service, 'range' | 'rangeStream' | 'put' 
     return this.#parts.turns.begin(call, (work) => this.#readList(request, work));
   }
 
-  #readList(request: RangeRequest, work: SlicedWork): MaybePromise<RangeResponse> {
+  #readList(request: RangeRequest, work: SlicedRead): MaybePromise<RangeResponse> {
     const { store, headers } = this.#parts;
     if (!isSliceable(request)) return this.#answer(readRange(store, request));
     const keys = readIndexed(store, request);
@@ -163,7 +163,7 @@ export class KvService implements Pick<Service, 'range' | 'rangeStream' | 'put' 
     return callers.read(call, check, () => turns.begin(call, (work) => this.#readDecided(request, work)));
   }
 
-  async #readDecided(request: TxnRequest, work: SlicedWork): Promise<TxnResponse> {
+  async #readDecided(request: TxnRequest, work: SlicedRead): Promise<TxnResponse> {
     const { store, headers } = this.#parts;
     const fetched: FetchedValues = new Map();
     let isAdmitted = false;
@@ -243,7 +243,7 @@ const rangesPerTurn = 4;
  */
 async function readRanges(
   store: MvccStore,
-  work: SlicedWork,
+  work: SlicedRead,
   requests: readonly RangeRequest[],
 ): Promise<ResponseOp[]> {
   const revisionNow = store.readRevision;

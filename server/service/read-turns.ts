@@ -11,7 +11,7 @@ import { apiError } from '../../common/wire/api/errors.ts';
 import { sliceLimits } from '../mvcc/kv-slice.ts';
 
 /** What a read in slices calls between two slices. */
-export interface SlicedWork {
+export interface SlicedRead {
   /** Waits for its next turn, with `bytes` more in memory. Rejects if the client has cancelled. */
   next(bytes: number): Promise<void>;
 }
@@ -36,8 +36,8 @@ export class ReadTurns {
   }
 
   /** Reads now if this turn has time for it, otherwise in a later one. */
-  begin<T>(call: Call, read: (work: SlicedWork) => MaybePromise<T>): MaybePromise<T> {
-    const work: SlicedWork = { next: (bytes) => this.next(call, bytes) };
+  begin<T>(call: Call, read: (work: SlicedRead) => MaybePromise<T>): MaybePromise<T> {
+    const work: SlicedRead = { next: (bytes) => this.next(call, bytes) };
     if (this.#turns.hasRoom()) return read(work);
     // Most reads have only one slice.
     return this.#turns.next(this.#callers.pathOf(call), smallCost).then(() => {

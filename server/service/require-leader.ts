@@ -8,7 +8,7 @@
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { Backlog } from '../../common/runtime/tasks/backlog.ts';
 import type { Call } from '../../common/wire/api/call.ts';
-import { decorated, type StreamCall, type UnaryCall } from '../../common/wire/api/decorated-service.ts';
+import { decorated, type StreamCall, type UnaryFunction } from '../../common/wire/api/decorated-service.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { BoundStream } from './bound-stream.ts';
@@ -49,7 +49,7 @@ export class LeaderRequirement {
     this.#timer.cancel();
   }
 
-  #unary(handler: UnaryCall): UnaryCall {
+  #unary(handler: UnaryFunction): UnaryFunction {
     // Metadata is read only if there is no leader, to keep the normal path fast.
     return (request, call) => {
       if (!this.#options.hasLeader() && isRequired(call)) throw apiError('noLeader');

@@ -15,7 +15,7 @@ import { checkReadRevision, isLimitFirst, type RangeResult, readRange, selectRec
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import type { PageCounts } from '../mvcc/page-counts.ts';
 import { RangeChunks } from '../mvcc/range-chunks.ts';
-import type { SlicedWork } from './read-turns.ts';
+import type { SlicedRead } from './read-turns.ts';
 
 /** Whether the range may be large. */
 export function isSliceable({ rangeEnd, countOnly }: RangeRequest): boolean {
@@ -31,7 +31,7 @@ const attemptsMax = 3;
 /** Throws the errors of checkReadRevision. */
 export function readSliced(
   store: MvccStore,
-  work: SlicedWork,
+  work: SlicedRead,
   request: RangeRequest,
   attempts = attemptsMax,
 ): MaybePromise<RangeResult> {
@@ -45,7 +45,7 @@ export function readSliced(
   });
 }
 
-function readInOrder(store: MvccStore, work: SlicedWork, request: RangeRequest): MaybePromise<RangeResult> {
+function readInOrder(store: MvccStore, work: SlicedRead, request: RangeRequest): MaybePromise<RangeResult> {
   const { revision, keysOnly, limit } = request;
   store.counts.ranges++;
   const revisionNow = store.readRevision;
@@ -66,7 +66,7 @@ interface Page {
 
 async function readOn(
   chunks: RangeChunks,
-  work: SlicedWork,
+  work: SlicedRead,
   { first, limit, revisionNow, range, counts }: Page,
 ): Promise<RangeResult> {
   const kvsMax = limit > 0 ? limit : Number.POSITIVE_INFINITY;
@@ -91,7 +91,7 @@ async function readOn(
  * For results that are filtered or in another order: the index selects the keys at once, and their
  * contents are read in slices.
  */
-function readSelected(store: MvccStore, work: SlicedWork, request: RangeRequest): MaybePromise<RangeResult> {
+function readSelected(store: MvccStore, work: SlicedRead, request: RangeRequest): MaybePromise<RangeResult> {
   checkReadRevision(store, request.revision);
   const revisionNow = store.readRevision;
   const revision = request.revision > 0 ? request.revision : revisionNow;
@@ -111,7 +111,7 @@ function readSelected(store: MvccStore, work: SlicedWork, request: RangeRequest)
 }
 
 /** For an order or a filter that needs the contents of all keys. */
-async function readSorted(store: MvccStore, work: SlicedWork, request: RangeRequest): Promise<RangeResult> {
+async function readSorted(store: MvccStore, work: SlicedRead, request: RangeRequest): Promise<RangeResult> {
   const { keysOnly, limit } = request;
   const all = await readInOrder(store, work, { ...request, limit: 0, keysOnly: false });
   const matching = all.kvs.filter((kv) => passesFilters(kv, request));
@@ -122,7 +122,7 @@ async function readSorted(store: MvccStore, work: SlicedWork, request: RangeRequ
 
 type Reading = Omit<KvSliceOptions, 'limits'>;
 
-function readRecords(records: readonly KeyRecord[], work: SlicedWork, reading: Reading): MaybePromise<KeyValue[]> {
+function readRecords(records: readonly KeyRecord[], work: SlicedRead, reading: Reading): MaybePromise<KeyValue[]> {
   let read = 0;
   const next = (): MaybePromise<KeyValue[]> => {
     checkReadRevision(reading.store, reading.revision);
@@ -141,7 +141,7 @@ interface Slices {
 }
 
 /** Appends slice after slice to the first, with turns in between. */
-async function gather(first: MaybePromise<KeyValue[]>, work: SlicedWork, slices: Slices): Promise<KeyValue[]> {
+async function gather(first: MaybePromise<KeyValue[]>, work: SlicedRead, slices: Slices): Promise<KeyValue[]> {
   const kvs = await first;
   let bytes = heldBytes(kvs);
   while (slices.hasMore(kvs.length)) {

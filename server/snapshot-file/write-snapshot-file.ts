@@ -14,6 +14,7 @@ import { compactRevisionKey, currentRevisionKey } from '../mvcc/mvcc-store.ts';
 import { type KeyValueReader, type Row, type ScanOptions, StoreCorrupted } from '../storage/key-value-store.ts';
 import {
   alarmRange,
+  type ByteRange,
   decodeAuthState,
   decodeClusterKey,
   decodeNamedAuthKey,
@@ -21,7 +22,6 @@ import {
   encodeAuthStateKey,
   encodeSafeU64,
   encodeU64,
-  type KeyRange,
   leaseRange,
   memberRange,
   readSafeU64,
@@ -84,7 +84,7 @@ async function readFacts(rows: KeyValueReader): Promise<Facts> {
   return { index: index!, term: term!, revision: Math.max(1, revision!), compactRevision: compactRevision! };
 }
 
-async function* batches({ rows, writer, goOn }: Writing, range: KeyRange): AsyncGenerator<readonly Row[]> {
+async function* batches({ rows, writer, goOn }: Writing, range: ByteRange): AsyncGenerator<readonly Row[]> {
   const options: ScanOptions = { ...range };
   for await (const batch of rows.scan(options)) {
     goOn();
@@ -95,7 +95,7 @@ async function* batches({ rows, writer, goOn }: Writing, range: KeyRange): Async
 
 async function copy(
   writing: Writing,
-  range: KeyRange,
+  range: ByteRange,
   bucket: BucketWriter,
   convert: (row: Row) => readonly [key: Buffer, value: Buffer],
 ): Promise<void> {

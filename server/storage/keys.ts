@@ -21,7 +21,7 @@ export interface RevisionKey {
 }
 
 /** A half-open key range: gte <= key < lt. */
-export interface KeyRange {
+export interface ByteRange {
   readonly gte: Buffer;
   readonly lt: Buffer;
 }
@@ -95,12 +95,12 @@ export function decodeRevisionKey(key: Buffer): RevisionKey {
 }
 
 /** The range of all changes after this one. */
-export function changesAfter({ main, sub }: RevisionKey): KeyRange {
+export function changesAfter({ main, sub }: RevisionKey): ByteRange {
   return { gte: successor(encodeRevisionKey(main, sub)), lt: revisionRange().lt };
 }
 
 /** All changes of the revisions from <= main < to; without `to`, up to the end. */
-export function revisionRange(from = 0, to?: number): KeyRange {
+export function revisionRange(from = 0, to?: number): ByteRange {
   return {
     gte: encodeRevisionKey(from, 0),
     lt: to === undefined ? Buffer.of(keyspace.revision + 1) : encodeRevisionKey(to, 0),
@@ -125,7 +125,7 @@ export function decodeIndexPageKey(key: Buffer): RevisionKey {
 }
 
 /** All pages, or only those that end after the given change. */
-export function indexPageRange(after?: RevisionKey): KeyRange {
+export function indexPageRange(after?: RevisionKey): ByteRange {
   const { gte, lt } = kindRange(keyspace.indexPage, indexPageFormat);
   return { gte: after === undefined ? gte : successor(encodeIndexPageKey(after)), lt };
 }
@@ -134,7 +134,7 @@ export function encodeLeaseKey(leaseId: bigint): Buffer {
   return prefixed([keyspace.lease], encodeLeaseId(leaseId));
 }
 
-export const leaseRange: KeyRange = { gte: Buffer.of(keyspace.lease), lt: Buffer.of(keyspace.lease + 1) };
+export const leaseRange: ByteRange = { gte: Buffer.of(keyspace.lease), lt: Buffer.of(keyspace.lease + 1) };
 
 /**
  * Keys of single facts. The name is part of the disk format: the fact's owner keeps it in one
@@ -144,7 +144,7 @@ export function encodeMetaKey(name: string): Buffer {
   return prefixed([keyspace.meta], Buffer.from(name, 'utf8'));
 }
 
-export const metaRange: KeyRange = { gte: Buffer.of(keyspace.meta), lt: Buffer.of(keyspace.meta + 1) };
+export const metaRange: ByteRange = { gte: Buffer.of(keyspace.meta), lt: Buffer.of(keyspace.meta + 1) };
 
 export function encodeMemberKey(memberId: bigint): Buffer {
   return prefixed([keyspace.cluster, clusterKind.member], encodeU64(memberId));
@@ -159,9 +159,9 @@ export function encodeAlarmKey(memberId: bigint, alarm: number): Buffer {
   return prefixed([keyspace.cluster, clusterKind.alarm], Buffer.concat([encodeU64(memberId), Buffer.of(alarm)]));
 }
 
-export const memberRange: KeyRange = kindRange(keyspace.cluster, clusterKind.member);
-export const removedMemberRange: KeyRange = kindRange(keyspace.cluster, clusterKind.removed);
-export const alarmRange: KeyRange = kindRange(keyspace.cluster, clusterKind.alarm);
+export const memberRange: ByteRange = kindRange(keyspace.cluster, clusterKind.member);
+export const removedMemberRange: ByteRange = kindRange(keyspace.cluster, clusterKind.removed);
+export const alarmRange: ByteRange = kindRange(keyspace.cluster, clusterKind.alarm);
 
 /** The member id of a member, removed-member or alarm row. */
 export function decodeClusterKey(key: Buffer): { memberId: bigint; alarm?: number } {
@@ -209,12 +209,12 @@ export function decodeAuthState(value: Buffer): AuthState {
   return { enabled: value[0] === 1, revision: decodeU64(value, 1) };
 }
 
-export const userRange: KeyRange = kindRange(keyspace.auth, authKind.user);
-export const roleRange: KeyRange = kindRange(keyspace.auth, authKind.role);
-export const tokenRange: KeyRange = kindRange(keyspace.auth, authKind.token);
+export const userRange: ByteRange = kindRange(keyspace.auth, authKind.user);
+export const roleRange: ByteRange = kindRange(keyspace.auth, authKind.role);
+export const tokenRange: ByteRange = kindRange(keyspace.auth, authKind.token);
 
 /** The range of the whole store, for snapshot transfers. */
-export const everyRow: KeyRange = { gte: Buffer.of(0x00), lt: Buffer.of(0xff) };
+export const everyRow: ByteRange = { gte: Buffer.of(0x00), lt: Buffer.of(0xff) };
 
 function encodeLeaseId(leaseId: bigint): Buffer {
   return encodeU64(BigInt.asUintN(64, leaseId));
@@ -229,6 +229,6 @@ function successor(key: Buffer): Buffer {
   return Buffer.concat([key, Buffer.of(0)]);
 }
 
-function kindRange(space: number, kind: number): KeyRange {
+function kindRange(space: number, kind: number): ByteRange {
   return { gte: Buffer.of(space, kind), lt: Buffer.of(space, kind + 1) };
 }

@@ -6,7 +6,7 @@
 import { type ConsulAnswer, type ConsulApi, ConsulError } from '../../common/consul/consul-api.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { placeOf } from '../../registry/records/sync/consul-bridge.ts';
+import { consulServiceKey } from '../../registry/records/sync/consul-bridge.ts';
 import {
   type ConsulCheck,
   type ConsulEntry,
@@ -43,7 +43,7 @@ export class ConsulCatalog {
   readonly #lists: readonly WatchedList[];
   readonly #retry: Timer;
   readonly #services = new Map<string, ServiceView>();
-  /** The service that has each id on each node, by `placeOf`. */
+  /** The service that has each id on each node, by `consulServiceKey`. */
   readonly #places = new Map<string, string>();
   /** The services whose view is known to be old. A read that begins later finds the same token at its end. */
   readonly #outdated = new Map<string, object>();
@@ -117,7 +117,7 @@ export class ConsulCatalog {
   }
 
   serviceAt(node: string, id: string): string | undefined {
-    return this.#places.get(placeOf(node, id));
+    return this.#places.get(consulServiceKey(node, id));
   }
 
   /** It is known to have changed. */
@@ -242,7 +242,7 @@ export class ConsulCatalog {
 
 function placesIn(view: ServiceView | undefined): readonly string[] {
   return view !== undefined && 'entries' in view
-    ? view.entries.map(({ Node, Service }) => placeOf(Node.Node, Service.ID))
+    ? view.entries.map(({ Node, Service }) => consulServiceKey(Node.Node, Service.ID))
     : [];
 }
 

@@ -5,7 +5,7 @@
 import { covers, type DrainMark, processOf } from '../../registry/records/drains/drained-instances.ts';
 import { agentCheck } from '../../registry/records/instances/consul-details.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
-import { type DrainReport, isExported, type Listing } from '../../registry/records/sync/consul-bridge.ts';
+import { type ConsulListing, type DrainReport, isExported } from '../../registry/records/sync/consul-bridge.ts';
 import { type ConsulEntry, healthOf, processOfEntry } from './consul-rows.ts';
 import type { Sides } from './twins.ts';
 
@@ -53,7 +53,7 @@ function placeOfEntry({ Node, Service }: ConsulEntry): string {
   return placeOf({ address: Service.Address || Node.Address, port: Service.Port ?? 0 });
 }
 
-function listingOf({ Checks, Node, Service }: ConsulEntry): Listing {
+function listingOf({ Checks, Node, Service }: ConsulEntry): ConsulListing {
   const hasAgent = Checks.some(({ CheckID }) => CheckID === agentCheck);
   const by = isExported(Service.Meta) ? 'bridge' : hasAgent ? 'agent' : 'catalog';
   return { service: Service.Service, node: Node.Node, id: Service.ID, by };

@@ -7,12 +7,12 @@ import { nodeOfSlot } from '../../registry/records/layouts/instance-slot.ts';
 import { nameMark, quoted } from '../../registry/records/names/dns-label.ts';
 import { type Node, nodeNameOf } from '../../registry/records/nodes/node.ts';
 import {
+  consulServiceKey,
   exportedNodeName,
   exporterOf,
   exportMeta,
   isExported,
   isExportOf,
-  placeOf,
 } from '../../registry/records/sync/consul-bridge.ts';
 import { type ConsulEntry, type ConsulNode, healthOf } from './consul-rows.ts';
 
@@ -83,7 +83,7 @@ export function exportPlan(
   const problems = new Set<string>();
   const wanted = new Map<string, Registration>();
   const isOwn = ({ Service }: ConsulEntry): boolean => isExportOf(Service.Meta, context.syncNode, context.ids);
-  const stored = new Map(theirs.map((entry) => [placeOf(entry.Node.Node, entry.Service.ID), entry]));
+  const stored = new Map(theirs.map((entry) => [consulServiceKey(entry.Node.Node, entry.Service.ID), entry]));
   const nodes = new Map(theirs.map(({ Node }) => [Node.Node.toLowerCase(), Node]));
   // The nodes in these entries may be newer than the list of nodes.
   const theirNode = (name: string): ConsulNode | undefined => nodes.get(name.toLowerCase()) ?? context.theirNode(name);
@@ -91,9 +91,9 @@ export function exportPlan(
     const { node, problem } = nodeFor(nodeNameOf(instance), { ...context, theirNode });
     if (problem !== undefined) problems.add(problem);
     if (node === undefined) continue;
-    const id = idsFor(instance, stored.get(placeOf(node, instance.id)), context).find((each) => {
-      const occupant = stored.get(placeOf(node, each));
-      if (wanted.has(placeOf(node, each))) return false;
+    const id = idsFor(instance, stored.get(consulServiceKey(node, instance.id)), context).find((each) => {
+      const occupant = stored.get(consulServiceKey(node, each));
+      if (wanted.has(consulServiceKey(node, each))) return false;
       if (occupant !== undefined) return isOwn(occupant);
       return [undefined, givenNameOf(instance).toLowerCase()].includes(context.theirService(node, each));
     });
@@ -104,13 +104,13 @@ export function exportPlan(
     const registration = registrationOf(instance, { id, node }, context);
     const lost = Object.keys(instance.meta).filter((key) => !Object.hasOwn(registration.Service.Meta, key));
     if (lost.length > 0) problems.add(`exported without the meta ${quoted(lost.join())}, which Consul would refuse`);
-    wanted.set(placeOf(node, id), registration);
+    wanted.set(consulServiceKey(node, id), registration);
   }
   const removals: ExportWrite[] = [];
   const stale: ConsulEntry[] = [];
   for (const entry of theirs.filter(isOwn)) {
     const body = { Node: entry.Node.Node, ServiceID: entry.Service.ID };
-    const name = placeOf(body.Node, body.ServiceID);
+    const name = consulServiceKey(body.Node, body.ServiceID);
     const registration = wanted.get(name);
     if ((registration?.Check.Status ?? 'critical') === 'critical' && healthOf(entry) !== 'critical') stale.push(entry);
     const target = { node: body.Node, id: body.ServiceID };

@@ -11,7 +11,7 @@ import type { SourceInstance } from '../source.ts';
 import type { ServiceSettings } from './annotations.ts';
 import type { KubeService, Readiness } from './objects.ts';
 import { type OptIn, optInMetaKey } from './opt-in.ts';
-import { isBetter, type Place, type PlaceKind } from './places.ts';
+import { isBetter, type PlaceKind, type ServiceEndpoint } from './places.ts';
 
 const statuses = { ready: 'passing', 'not ready': 'critical', terminating: 'draining' } as const;
 
@@ -36,10 +36,10 @@ export interface Subject {
 type Ports = Pick<SourceInstance, 'port' | 'protocol' | 'namesTcp' | 'ports'>;
 
 /** Places that lack the default port are left out. */
-export function instancesOf(places: readonly Place[], subject: Subject): readonly SourceInstance[] {
-  const chosen = new Map<string, { readonly place: Place; readonly ports: Ports }>();
+export function instancesOf(places: readonly ServiceEndpoint[], subject: Subject): readonly SourceInstance[] {
+  const chosen = new Map<string, { readonly place: ServiceEndpoint; readonly ports: Ports }>();
   // All places of a slice share one list.
-  const resolved = new Map<Place['ports'], Ports | undefined>();
+  const resolved = new Map<ServiceEndpoint['ports'], Ports | undefined>();
   for (const place of places) {
     if (!resolved.has(place.ports)) resolved.set(place.ports, portsOf(place.ports, subject));
     const ports = resolved.get(place.ports);
@@ -52,7 +52,7 @@ export function instancesOf(places: readonly Place[], subject: Subject): readonl
   return Array.from(chosen.values(), ({ place, ports }) => instanceOf(place, ports, subject));
 }
 
-function portsOf(available: Place['ports'], { service, settings }: Subject): Ports | undefined {
+function portsOf(available: ServiceEndpoint['ports'], { service, settings }: Subject): Ports | undefined {
   const named = service.ports.flatMap(({ name, namesTcp, protocol }) => {
     const port = available.find((each) => each.name === name)?.port;
     return port === undefined ? [] : { name, port, protocol, ...(namesTcp && { namesTcp }) };
@@ -71,7 +71,7 @@ function portsOf(available: Place['ports'], { service, settings }: Subject): Por
   return { port, protocol, ...mark, ...namedPorts({ ports }) };
 }
 
-function instanceOf(place: Place, ports: Ports, subject: Subject): SourceInstance {
+function instanceOf(place: ServiceEndpoint, ports: Ports, subject: Subject): SourceInstance {
   const { kind, service, settings } = subject;
   const { address, readiness } = place;
   const family = `IPv${isIP(address)}`;
@@ -100,7 +100,7 @@ function checkOf(id: string, readiness: Readiness, kind: PlaceKind): InstanceChe
 }
 
 function metaOf(
-  place: Place,
+  place: ServiceEndpoint,
   { clusterName, kind, optIn, service, settings }: Subject,
 ): Readonly<Record<string, string>> {
   const meta: Record<string, string> = {

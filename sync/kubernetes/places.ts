@@ -6,7 +6,7 @@ import { type Endpoint, type KubeNode, type KubeService, type Readiness, readine
 
 export type PlaceKind = 'pod' | 'node' | 'front';
 
-export interface Place extends Partial<Pick<Endpoint, 'kind' | 'name' | 'node' | 'zone'>> {
+export interface ServiceEndpoint extends Partial<Pick<Endpoint, 'kind' | 'name' | 'node' | 'zone'>> {
   readonly address: string;
   /** By the names of the Service's ports. A pod may lack some. */
   readonly ports: Slice['ports'];
@@ -33,7 +33,7 @@ export function placeKindOf({ externalIps, type }: KubeService, { podAddresses }
 }
 
 /** An address may occur several times: a node runs several pods, and a pod may be in two slices for a moment. */
-export function placesOf(service: KubeService, surroundings: Surroundings): readonly Place[] {
+export function placesOf(service: KubeService, surroundings: Surroundings): readonly ServiceEndpoint[] {
   const kind = placeKindOf(service, surroundings);
   if (kind === 'front') return fronts(service, surroundings);
   const { problems, slices } = surroundings;
@@ -53,11 +53,11 @@ export function placesOf(service: KubeService, surroundings: Surroundings): read
 }
 
 /** Of equal places, the one with the best readiness counts. */
-export function isBetter(place: Place, other: Place): boolean {
+export function isBetter(place: ServiceEndpoint, other: ServiceEndpoint): boolean {
   return readiness.indexOf(place.readiness ?? 'ready') < readiness.indexOf(other.readiness ?? 'ready');
 }
 
-function fronts(service: KubeService, { problems, slices }: Surroundings): readonly Place[] {
+function fronts(service: KubeService, { problems, slices }: Surroundings): readonly ServiceEndpoint[] {
   const { externalIps, hasSelector, loadBalancers, ports } = service;
   const addresses = externalIps.length > 0 ? externalIps : loadBalancers;
   if (addresses.length === 0) problems.push('its load balancer has no address yet');

@@ -16,7 +16,7 @@ import {
   type HostAnswer,
   hostAnswerSchema,
   joinPaths,
-  type RightsAnswer,
+  type PermissionsAnswer,
 } from '../../access/trust/join-routes.ts';
 import { type JoinToken, parseToken } from '../../access/trust/join-token.ts';
 import { silentLogger } from '../../common/log.ts';
@@ -103,7 +103,7 @@ test('a key gets only what belongs to it', async (t) => {
   ] as const;
   for (const [path, key, body, message] of refusals)
     await t.throwsAsync(ask<CoreAnswer>(path, key, body), { name: 'JoinRefused', message });
-  const { refused } = await ask<RightsAnswer>(joinPaths.rights, own, {
+  const { refused } = await ask<PermissionsAnswer>(joinPaths.rights, own, {
     node: 'host-4',
     services: ['db', 'web', 'webs'],
   });

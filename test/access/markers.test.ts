@@ -9,7 +9,7 @@ import test from 'ava';
 import { readEnvironmentFile } from '../../common/files/environment-file.ts';
 import { journalRecords } from '../../registry/records/journal/journal-batch.ts';
 import { journalEntry, packEntry } from '../../registry/records/journal/journal-entry.ts';
-import { kvRecords } from '../../registry/records/kv/kv-layout.ts';
+import { kvRecords } from '../../registry/records/kv/kv-records.ts';
 import { digestOf } from '../../registry/records/names/token-digest.ts';
 import { recordKinds } from '../../registry/records/record-kinds.ts';
 import { runToEnd } from '../cli/verb-run.ts';

@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { kvRecords } from '../../registry/records/kv/kv-layout.ts';
+import { kvRecords } from '../../registry/records/kv/kv-records.ts';
 import { recordKinds } from '../../registry/records/record-kinds.ts';
 import { eventually } from '../harness/eventually.ts';
 import { foundCluster } from '../harness/joined-cluster.ts';

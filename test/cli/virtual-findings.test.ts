@@ -1,7 +1,6 @@
 import test from 'ava';
 import { virtualFindings } from '../../cli/doctor/virtual-findings.ts';
-import type { VirtualRange } from '../../network/virtual/range.ts';
-import { parseRange } from '../../network/virtual/range.ts';
+import { parseRange, type VirtualRange } from '../../network/virtual/range.ts';
 import type { TestedWay } from '../../network/virtual/way-test.ts';
 import { execute, rollcallBin } from '../harness/rollcall.ts';
 

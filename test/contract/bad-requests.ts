@@ -2,7 +2,7 @@
 // new calls and fields are covered automatically: every field missing, at its limits, too large, or
 // of another kind; and all fields with random, contradictory values.
 
-import type { Field, MessageType } from '../../common/wire/protobuf/message-type.ts';
+import type { MessageField, MessageType } from '../../common/wire/protobuf/message-type.ts';
 import { messageArbitrary } from '../common/wire/api/message-arbitrary.ts';
 import fc from '../harness/fast-check.ts';
 
@@ -50,7 +50,7 @@ interface EdgeValue {
   readonly value: unknown;
 }
 
-function edgesOf(field: Field, depth: number): EdgeValue[] {
+function edgesOf(field: MessageField, depth: number): EdgeValue[] {
   const named = (values: Readonly<Record<string, unknown>>): EdgeValue[] =>
     Object.entries(values).map(([what, value]) => ({ what: `= ${what}`, value }));
   switch (field.kind) {
@@ -81,12 +81,12 @@ function edgesOf(field: Field, depth: number): EdgeValue[] {
   }
 }
 
-function largest({ kind }: Field): EdgeValue[] {
+function largest({ kind }: MessageField): EdgeValue[] {
   if (kind === 'bytes') return [{ what: '= 2 MiB', value: Buffer.alloc(largeBytes, 'x') }];
   return kind === 'string' ? [{ what: '= 2 MiB', value: 'x'.repeat(largeBytes) }] : [];
 }
 
-function integerEdges({ kind, asNumber }: Field): Record<string, unknown> {
+function integerEdges({ kind, asNumber }: MessageField): Record<string, unknown> {
   const largest = kind === 'int64' ? (1n << 63n) - 1n : (1n << 64n) - 1n;
   if (asNumber) return { '1': 1, '-1': kind === 'int64' ? -1 : 1, 'the largest safe': Number.MAX_SAFE_INTEGER };
   return { '1': 1n, ...(kind === 'int64' ? { '-1': -1n, smallest: -(1n << 63n) } : {}), largest };
@@ -128,7 +128,7 @@ export function misfitJson(type: MessageType<unknown>): { readonly text: string;
   });
 }
 
-function misfitsOf({ kind }: Field): readonly string[] {
+function misfitsOf({ kind }: MessageField): readonly string[] {
   switch (kind) {
     case 'bytes':
       return ['5', 'true', '{}', '[]', '"?"'];

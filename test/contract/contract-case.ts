@@ -6,8 +6,7 @@
 // responses, are relative to that: the first change of a case has revision 1. Responses are
 // compared in the short form of short-form.ts.
 
-import type { MethodName } from '../../common/wire/api/generated/service.ts';
-import { methods } from '../../common/wire/api/generated/service.ts';
+import { type MethodName, methods } from '../../common/wire/api/generated/service.ts';
 import { messageTypeOf } from '../../common/wire/api/json.ts';
 import type { Method } from '../../common/wire/api/method.ts';
 import type { Short } from './short-form.ts';

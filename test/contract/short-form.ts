@@ -6,7 +6,7 @@
 //   PUT a=1 c1 m3 v2     an event; ` was …` after it is the previous key and value
 
 import type { Event, KeyValue, ResponseHeader } from '../../common/wire/api/generated/messages.ts';
-import type { Field, MessageType } from '../../common/wire/protobuf/message-type.ts';
+import type { MessageField, MessageType } from '../../common/wire/protobuf/message-type.ts';
 
 export interface Short {
   readonly [field: string]: ShortValue;
@@ -64,7 +64,7 @@ export function shortForm(type: MessageType<unknown>, message: unknown, base: nu
 }
 
 /** Undefined for what is not set. */
-function shortValue(field: Field, value: unknown, base: number): ShortValue {
+function shortValue(field: MessageField, value: unknown, base: number): ShortValue {
   if (value === undefined) return undefined;
   const inRow = field.repeated || field.oneof !== undefined;
   switch (field.kind) {

@@ -17,7 +17,7 @@ import {
   keptPrefixesRecord,
   plainVersionRecords,
 } from '../../registry/records/kv/history-records.ts';
-import { dataKey } from '../../registry/records/kv/kv-layout.ts';
+import { dataKey } from '../../registry/records/kv/kv-records.ts';
 import { Sweep } from '../../registry/sweep/sweep.ts';
 import { startSweep } from '../../server/node/start-sweep.ts';
 import { KvAgents, operation } from '../agent/kv/kv-agents.ts';

@@ -30,7 +30,6 @@ import {
   encodeSafeU64,
   encodeUserKey,
 } from '../../server/storage/keys.ts';
-import { MemoryStore } from '../../server/storage/memory-store.ts';
 import { appliedIndexKey, appliedTermKey } from '../../server/storage/row-store.ts';
 import { LogCorrupted } from '../../server/storage/wal/log-corrupted.ts';
 import {
@@ -43,6 +42,7 @@ import {
 import { readSegment } from '../../server/storage/wal/segment-reader.ts';
 import { boltFile, readBolt } from '../common/bbolt/bolt-file.ts';
 import { MemorySpool } from '../harness/memory-spool.ts';
+import { MemoryStore } from '../harness/memory-store.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 import { type FuzzTarget, target } from './target.ts';
 

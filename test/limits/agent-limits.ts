@@ -25,7 +25,7 @@ import { publicTls } from '../../common/tls/client-tls.ts';
 import { QueryTable } from '../../registry/catalog/query-table.ts';
 import { registryDefaults } from '../../registry/catalog/registry-options.ts';
 import { aclKey } from '../../registry/records/access/acl-records.ts';
-import { nodeSessionsPrefix, type SessionSettings, sessionRecords } from '../../registry/records/kv/kv-layout.ts';
+import { nodeSessionsPrefix, type SessionSettings, sessionRecords } from '../../registry/records/kv/kv-records.ts';
 import { ProblemList } from '../../registry/records/nodes/problem-list.ts';
 import { formatQuery, readPreparedQuery } from '../../registry/records/routing/prepared-query.ts';
 import { ecKey, pemOf, sign } from '../access/login/issuer.ts';

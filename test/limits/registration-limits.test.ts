@@ -2,7 +2,7 @@
 // still register.
 
 import test, { type ExecutionContext } from 'ava';
-import { RightsOnDemand } from '../../access/join/rights-on-demand.ts';
+import { PermissionsOnDemand } from '../../access/join/permissions-on-demand.ts';
 import { FieldReader } from '../../agent/definitions/field-reader.ts';
 import { readService } from '../../agent/definitions/read-service.ts';
 import { RegistrationRoom } from '../../agent/state/registration-room.ts';
@@ -152,7 +152,7 @@ test('a service for which the host gets no right does not fail the others in its
   const call = await callAs(node, 'a');
   const environment = { clock, random: seededRandom(1), log: new RecordingLogger() };
   const ask = () => Promise.reject(new Error('no more rights'));
-  const rights = new RightsOnDemand({ ...environment, node: 'a', tokenId: () => '', ask });
+  const rights = new PermissionsOnDemand({ ...environment, node: 'a', tokenId: () => '', ask });
   const client = { ...service, put: (it) => service.put(it, call), txn: (it) => service.txn(it, call) };
   const putRecord = recordPutter(rights.over(client), clock);
   const puts = ['web', 'job'].map((name) =>
@@ -169,7 +169,7 @@ test('a host that has just joined asks for its first rights before it writes, an
   const steps: string[] = [];
   const ask = (names) => Promise.reject(new Error(`step ${steps.push(`ask ${names}`)} fails`));
   const environment = { clock, random: seededRandom(1), log: new RecordingLogger() };
-  const rights = new RightsOnDemand({ ...environment, node: 'a', tokenId: () => '', isNew: true, ask });
+  const rights = new PermissionsOnDemand({ ...environment, node: 'a', tokenId: () => '', isNew: true, ask });
   const client = rights.over({ ...service, put: () => void steps.push('put') as never });
   const write = (name) => client.put({ key: Buffer.from(`/rollcall/services/${name}/a~1`) } as never, testCall);
   await Promise.all(['web', 'db'].map(write));

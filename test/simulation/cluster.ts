@@ -12,8 +12,7 @@ import { SimNetwork } from './network.ts';
 import type { WorldOptions } from './options.ts';
 import type { SimProcess } from './process.ts';
 import type { Timeline } from './timeline.ts';
-import type { LeaseEnd } from './truth.ts';
-import { Truth } from './truth.ts';
+import { type LeaseEnd, Truth } from './truth.ts';
 
 const clusterId = 0x5151n;
 

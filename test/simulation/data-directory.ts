@@ -4,7 +4,7 @@
 
 import type { Random } from '../../common/runtime/random.ts';
 import type { NextStore } from '../../server/node/snapshot-exchange.ts';
-import { MemoryStore, type Schedule } from '../../server/storage/memory-store.ts';
+import { MemoryStore, type Schedule } from '../harness/memory-store.ts';
 import { SimulatedLogDisk } from '../server/storage/wal/simulated-log-disk.ts';
 
 /** How a process ends: `kill` loses no file's data, `powerLoss` loses unsynced data. */

@@ -2,8 +2,8 @@
 // arrive in order. They never reach a process that has ended meanwhile, and requests of an ended
 // process that the device had not started are never executed.
 
-import type { Schedule } from '../../server/storage/memory-store.ts';
 import type { LogDisk, LogDiskCallback, LogDiskOperation } from '../../server/storage/wal/log-disk.ts';
+import type { Schedule } from '../harness/memory-store.ts';
 import type { SimulatedLogDisk } from '../server/storage/wal/simulated-log-disk.ts';
 import type { SimProcess } from './process.ts';
 import type { Timeline } from './timeline.ts';

@@ -22,10 +22,10 @@ import { ApplyLoop } from '../../server/replica/apply-loop.ts';
 import { Forwarder } from '../../server/replica/forwarder.ts';
 import { Replica } from '../../server/replica/replica.ts';
 import type { RowChange } from '../../server/storage/key-value-store.ts';
-import { MemoryStore } from '../../server/storage/memory-store.ts';
 import { appliedIndexKey, appliedTermKey } from '../../server/storage/row-store.ts';
 import { WriteAheadLog } from '../../server/storage/wal/write-ahead-log.ts';
 import { WatchHub } from '../../server/watch/watch-hub.ts';
+import { MemoryStore } from '../harness/memory-store.ts';
 import { countUnstable, hasten, type Inside, type Method, type Mutation } from '../harness/mutation.ts';
 import { crowdedWorld, greedyWorld, noFaults, securedWorld, type WorldOverrides } from './options.ts';
 

@@ -2,8 +2,12 @@
 // time, over links that may be cut. Failures work as with the real sender and receiver: a side that
 // receives nothing for a while gives up and reports that on its own side.
 
-import type { SnapshotHeader } from '../../server/peer/snapshot-codec.ts';
-import { decodeSnapshotFrame, encodeSnapshotFrame, type SnapshotFrame } from '../../server/peer/snapshot-codec.ts';
+import {
+  decodeSnapshotFrame,
+  encodeSnapshotFrame,
+  type SnapshotFrame,
+  type SnapshotHeader,
+} from '../../server/peer/snapshot-codec.ts';
 import type { SnapshotSource, SnapshotTransfer } from '../../server/peer/snapshot-sender.ts';
 import { type SnapshotSink, SnapshotTransferFailed } from '../../server/peer/snapshot-stream.ts';
 import type { SimNetwork } from './network.ts';

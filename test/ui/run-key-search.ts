@@ -6,7 +6,7 @@
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { put } from '../../common/wire/api/txn.ts';
-import { kvRecords } from '../../registry/records/kv/kv-layout.ts';
+import { kvRecords } from '../../registry/records/kv/kv-records.ts';
 import { entriesFolder } from '../../ui/model/key-ids.ts';
 import { TestCluster } from '../harness/cluster.ts';
 import { developerOptions } from '../harness/developer-options.ts';

@@ -7,8 +7,8 @@ import { PutRequest, RequestOp, TxnRequest } from '../../common/wire/api/generat
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { instanceKey, nodeKey } from '../../registry/records/layouts/key-layout.ts';
 import {
-  type Complaint,
   latencyBucket,
+  type OutlierReport,
   type TrafficReport,
   trafficRecords,
 } from '../../registry/records/reports/proxy-reports.ts';
@@ -129,7 +129,7 @@ export function siteKeys(site: Site, nowMs: number): (readonly [string, string])
   const instances = instancesOf(site);
   const canary = instances.find(({ id }) => id === site.canary);
   const complaining = new Set(proxiesOf(site, canary?.service).slice(0, -1));
-  const complaint: Complaint | undefined = canary && {
+  const complaint: OutlierReport | undefined = canary && {
     ...canary,
     requests: 50,
     failed: 26,

@@ -2,7 +2,7 @@
 // what was opened if that is below the list. When the user goes back, the browser restores the
 // place.
 
-import type { Place } from '../model/place.ts';
+import type { Route } from '../model/place.ts';
 import { place } from './state.ts';
 
 let isClicked = false;
@@ -24,7 +24,7 @@ export function listenToLinks(): void {
 let listTop = 0;
 
 /** To be called before `place` changes to `next`. */
-export function land(next: Place): void {
+export function land(next: Route): void {
   if (!isClicked) return;
   isClicked = false;
   const { view, item } = place.value;

@@ -9,7 +9,7 @@ import { clusterFlags } from '../model/cli-command.ts';
 import { type Connection, headline, headlineAt } from '../model/headline.ts';
 import { countNodes } from '../model/node-matrix.ts';
 import { emptyOverview } from '../model/overview.ts';
-import { type Place, placeOf } from '../model/place.ts';
+import { placeOf, type Route } from '../model/place.ts';
 import { Loader } from './loaded.ts';
 import { datacenter, hasToken } from './server.ts';
 
@@ -72,7 +72,7 @@ export const agentAccess = computed((): AgentAccess => {
 export const serviceFilter = signal('');
 export const eventFilter = signal('');
 
-export const place = signal<Place>(placeOf(''));
+export const place = signal<Route>(placeOf(''));
 
 export const serverName = computed(() => {
   const known = hello.value;

@@ -8,7 +8,7 @@ import { letterOf } from '../../registry/overview/instance-state.ts';
 import type { ServiceRow } from '../../registry/overview/rows.ts';
 import { errorsSentence } from './errors-text.ts';
 import type { Overview } from './overview.ts';
-import type { Place } from './place.ts';
+import type { Route } from './place.ts';
 import { rowCondition } from './row-condition.ts';
 import { short } from './shown-text.ts';
 import { clockText, spanText } from './time-text.ts';
@@ -24,7 +24,7 @@ export interface Connection {
 
 export interface Problem {
   /** Where to read more. */
-  readonly place: Place;
+  readonly place: Route;
   readonly name: string;
   readonly text: string;
   readonly tone: 'warning' | 'bad';

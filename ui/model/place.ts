@@ -18,19 +18,19 @@ export const viewTitles: Readonly<Record<View, string>> = {
   keys: 'Keys',
 };
 
-export interface Place {
+export interface Route {
   readonly view: View;
   /** The selected service or key; empty if none. */
   readonly item: string;
 }
 
-export function placeOf(hash: string): Place {
+export function placeOf(hash: string): Route {
   const [, name = '', ...rest] = hash.replace(/^#/, '').split('/');
   const view = views.find((each) => each === name) ?? 'services';
   return { view, item: decoded(rest.join('/')) };
 }
 
-export function hashOf({ view, item }: Place): string {
+export function hashOf({ view, item }: Route): string {
   return `#/${view}${item === '' ? '' : `/${encodeURIComponent(item)}`}`;
 }
 

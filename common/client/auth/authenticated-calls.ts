@@ -5,7 +5,7 @@
 import type { Clock } from '../../runtime/clock.ts';
 import type { Random } from '../../runtime/random.ts';
 import type { Call } from '../../wire/api/call.ts';
-import { decorated, type StreamCall, type UnaryCall } from '../../wire/api/decorated-service.ts';
+import { decorated, type StreamCall, type UnaryFunction } from '../../wire/api/decorated-service.ts';
 import type { AuthUserAddRequest } from '../../wire/api/generated/messages.ts';
 import type { Service } from '../../wire/api/generated/service.ts';
 import { proxyPathName } from '../../wire/api/proxy-path.ts';
@@ -14,11 +14,11 @@ import { AuthenticatedStream } from './authenticated-stream.ts';
 import { withToken } from './call-token.ts';
 import type { LoginPace } from './login-pace.ts';
 import {
-  type Credentials,
   isTokenRefusal,
   TokenKeeper,
   TokenRenewals,
   type TokenRenewalsOptions,
+  type UserPassword,
 } from './token-keeper.ts';
 
 /** A member goes on checking the password of a login that is given up, so a second one would only add to its load. */
@@ -27,7 +27,7 @@ const pacedLogin = { timeoutMs: 120_000, isRepeatable: false } as const;
 const promptLogin = { timeoutMs: 10_000 } as const;
 
 export interface AuthenticatedCallsOptions {
-  readonly credentials: Credentials;
+  readonly credentials: UserPassword;
   readonly clock: Clock;
   readonly random: Random;
   /** For a long-lived client, of which there may be thousands. */
@@ -56,7 +56,7 @@ export function authenticatedCalls(
   });
 }
 
-function unary(send: UnaryCall, renewal: TokenRenewalsOptions, name: string): UnaryCall {
+function unary(send: UnaryFunction, renewal: TokenRenewalsOptions, name: string): UnaryFunction {
   const { keeper, clock } = renewal;
   return async (request, call) => {
     if (hasCredentials(call)) return send(request, call);

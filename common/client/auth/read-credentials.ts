@@ -3,7 +3,7 @@
 
 import { readSecretLine } from '../../files/user-file.ts';
 import { StartError, UsageError } from '../../runtime/role.ts';
-import type { Credentials } from './token-keeper.ts';
+import type { UserPassword } from './token-keeper.ts';
 
 export interface CredentialValues {
   /** `NAME`, or `NAME:PASSWORD` if no other setting has the password. Empty for no user. */
@@ -21,7 +21,7 @@ export interface CredentialValues {
 export function readCredentials(
   { user, password, passwordFile }: CredentialValues,
   prefix = '',
-): Credentials | undefined {
+): UserPassword | undefined {
   const flag = `--${prefix}user`;
   const passwordFlags = prefix === '' ? '--password-file, --password' : `--${prefix}password`;
   if (user === '') {

@@ -11,7 +11,7 @@ import { AuthenticateRequest, type AuthenticateResponse } from '../../wire/api/g
 import { ApiError, Status } from '../../wire/api/status.ts';
 import type { LoginPace } from './login-pace.ts';
 
-export interface Credentials {
+export interface UserPassword {
   readonly user: string;
   readonly password: string;
 }
@@ -22,7 +22,7 @@ const refusalMs = 1_000;
 const waitMsMax = 10_000;
 
 export interface TokenKeeperOptions {
-  readonly credentials: Credentials;
+  readonly credentials: UserPassword;
   readonly authenticate: (request: AuthenticateRequest) => MaybePromise<AuthenticateResponse>;
   readonly clock: Clock;
   /** Without it, a login is sent at once. */

@@ -10,7 +10,7 @@ import { deadlineExceeded } from '../../wire/api/errors.ts';
 import { Status } from '../../wire/api/status.ts';
 import { type ErrorAnswer, errorAnswer, errorJson } from '../routes/error-answer.ts';
 import type { GatewayCall } from './gateway-call.ts';
-import type { StreamRoute } from './route-table.ts';
+import type { GatewayStreamRoute } from './route-table.ts';
 
 /**
  * A peer that leaves more than this unread, although the service was asked to pause, is
@@ -38,7 +38,7 @@ export interface StreamSink {
 }
 
 export class GatewayStream implements Outbound<unknown> {
-  readonly #route: StreamRoute;
+  readonly #route: GatewayStreamRoute;
   readonly #call: GatewayCall;
   readonly #sink: StreamSink;
   readonly #log: Logger;
@@ -49,7 +49,7 @@ export class GatewayStream implements Outbound<unknown> {
   #writable = true;
   #drainListeners: (() => void)[] = [];
 
-  constructor(route: StreamRoute, call: GatewayCall, sink: StreamSink, log: Logger) {
+  constructor(route: GatewayStreamRoute, call: GatewayCall, sink: StreamSink, log: Logger) {
     this.#route = route;
     this.#call = call;
     this.#sink = sink;

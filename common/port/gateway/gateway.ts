@@ -2,8 +2,7 @@
 // routes that the role adds (health, metrics, the agent's API). POSTs of unary calls are answered
 // directly on node:http's objects; koa handles everything else.
 
-import type { IncomingMessage, ServerResponse } from 'node:http';
-import { STATUS_CODES } from 'node:http';
+import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type Koa from 'koa';
 import type { WebSocketServer } from 'ws';
@@ -23,7 +22,7 @@ import { createKoa } from './create-koa.ts';
 import type { GatewayStream } from './gateway-stream.ts';
 import { serveHttpStream } from './http-stream.ts';
 import { BodyReader } from './request-body.ts';
-import { originForm, pathOf, type Route, routeTable, type StreamRoute } from './route-table.ts';
+import { type GatewayRoute, type GatewayStreamRoute, originForm, pathOf, routeTable } from './route-table.ts';
 import { sendError, UnaryEndpoint } from './unary-endpoint.ts';
 import { createWebSocketServer, notAStream, serveWebSocket } from './web-socket-stream.ts';
 
@@ -85,7 +84,7 @@ class ServiceGateway implements Gateway {
   readonly declarations: readonly Declaration[];
   readonly #clock: Clock;
   readonly #log: Logger;
-  readonly #routes: ReadonlyMap<string, Route>;
+  readonly #routes: ReadonlyMap<string, GatewayRoute>;
   readonly #bytesMax: number;
   readonly #bodies: BodyReader;
   readonly #unary: UnaryEndpoint;
@@ -198,7 +197,7 @@ class ServiceGateway implements Gateway {
     return app;
   }
 
-  #serveStream(route: StreamRoute, request: IncomingMessage, response: ServerResponse): void {
+  #serveStream(route: GatewayStreamRoute, request: IncomingMessage, response: ServerResponse): void {
     serveHttpStream(route, request, response, {
       bodies: this.#bodies,
       bytesMax: this.#bytesMax,

@@ -8,7 +8,7 @@ import { GatewayCall } from './gateway-call.ts';
 import { errorLine, GatewayStream, type StreamSink } from './gateway-stream.ts';
 import { JsonSplitter } from './json-splitter.ts';
 import type { BodyReader } from './request-body.ts';
-import type { StreamRoute } from './route-table.ts';
+import type { GatewayStreamRoute } from './route-table.ts';
 import { bodyAnswer, sendError } from './unary-endpoint.ts';
 import type { WebSocketOptions } from './web-socket-stream.ts';
 
@@ -17,7 +17,7 @@ export interface HttpStreamOptions extends WebSocketOptions {
 }
 
 export function serveHttpStream(
-  route: StreamRoute,
+  route: GatewayStreamRoute,
   request: IncomingMessage,
   response: ServerResponse,
   options: HttpStreamOptions,

@@ -15,25 +15,28 @@ interface RouteBase {
   readonly response: JsonMapping<unknown>;
 }
 
-export interface UnaryRoute extends RouteBase {
+export interface GatewayUnaryRoute extends RouteBase {
   readonly streams: false;
   readonly handler: UnaryHandler;
 }
 
 /** The request, the response or both are streams. */
-export interface StreamRoute extends RouteBase {
+export interface GatewayStreamRoute extends RouteBase {
   readonly streams: true;
   readonly handler: StreamHandler;
 }
 
-export type Route = UnaryRoute | StreamRoute;
+export type GatewayRoute = GatewayUnaryRoute | GatewayStreamRoute;
 
 const prefix = '/v3/';
 const olderPrefixes = ['/v3beta/', '/v3alpha/'] as const;
 
 /** Routes to a service's calls, by exact path. */
-export function routeTable(service: Service, stats: (method: Method) => MethodStats): ReadonlyMap<string, Route> {
-  const routes = new Map<string, Route>();
+export function routeTable(
+  service: Service,
+  stats: (method: Method) => MethodStats,
+): ReadonlyMap<string, GatewayRoute> {
+  const routes = new Map<string, GatewayRoute>();
   for (const method of Object.values<Method>(methods)) {
     const route = routeTo(service, method, stats(method));
     for (const path of method.httpPaths) {
@@ -45,7 +48,7 @@ export function routeTable(service: Service, stats: (method: Method) => MethodSt
   return routes;
 }
 
-function routeTo(service: Service, method: Method, stats: MethodStats): Route {
+function routeTo(service: Service, method: Method, stats: MethodStats): GatewayRoute {
   const base = {
     method,
     stats,

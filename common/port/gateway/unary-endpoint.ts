@@ -13,7 +13,7 @@ import { Status } from '../../wire/api/status.ts';
 import { answer, type ErrorAnswer, errorAnswer, errorJson } from '../routes/error-answer.ts';
 import { GatewayCall } from './gateway-call.ts';
 import type { BodyProblem, BodyReader } from './request-body.ts';
-import type { UnaryRoute } from './route-table.ts';
+import type { GatewayUnaryRoute } from './route-table.ts';
 
 export interface UnaryEndpointOptions {
   readonly bodies: BodyReader;
@@ -38,14 +38,14 @@ export class UnaryEndpoint {
     this.#turns = new SharedTurns(options.clock);
   }
 
-  serve(route: UnaryRoute, request: IncomingMessage, response: ServerResponse): void {
+  serve(route: GatewayUnaryRoute, request: IncomingMessage, response: ServerResponse): void {
     this.#options.bodies.read(request, (body) => {
       if (typeof body === 'string') sendError(response, bodyAnswer(body));
       else this.#call(route, body, request, response);
     });
   }
 
-  #call(route: UnaryRoute, body: Buffer, request: IncomingMessage, response: ServerResponse): void {
+  #call(route: GatewayUnaryRoute, body: Buffer, request: IncomingMessage, response: ServerResponse): void {
     const { clock, log } = this.#options;
     let call: GatewayCall | undefined;
     let done = false;

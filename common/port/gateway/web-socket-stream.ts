@@ -15,7 +15,7 @@ import { answer, type ErrorAnswer, errorAnswer } from '../routes/error-answer.ts
 import { GatewayCall } from './gateway-call.ts';
 import { errorLine, GatewayStream, type StreamSink } from './gateway-stream.ts';
 import { JsonSplitter } from './json-splitter.ts';
-import type { StreamRoute } from './route-table.ts';
+import type { GatewayStreamRoute } from './route-table.ts';
 
 /** Close codes of RFC 6455 section 7.4.1. */
 const closeCode = {
@@ -76,7 +76,7 @@ export function bearerOf(request: IncomingMessage): string | undefined {
 }
 
 export function serveWebSocket(
-  route: StreamRoute,
+  route: GatewayStreamRoute,
   request: IncomingMessage,
   socket: WebSocket,
   options: WebSocketOptions,

@@ -10,8 +10,7 @@ import { ApiError, Status } from '../../wire/api/status.ts';
 import { GatewayCall } from '../gateway/gateway-call.ts';
 import type { Guard, Routes } from '../routes/routes.ts';
 import type { Http2Acceptor, HttpAcceptor, Sides } from './client-port.ts';
-import type { ServiceSides, ServiceSidesOptions } from './service-sides.ts';
-import { serviceSides } from './service-sides.ts';
+import { type ServiceSides, type ServiceSidesOptions, serviceSides } from './service-sides.ts';
 
 export interface Guests {
   /** While it is false, clients without a certificate get only the entrance. */

@@ -5,7 +5,7 @@
 import { type IncomingMessage, type OutgoingHttpHeaders, type ServerResponse, STATUS_CODES } from 'node:http';
 import { Writable } from 'node:stream';
 import { ErrorCode } from '../../wire/http2/error-code.ts';
-import { FieldKind, type HeaderField, isConnectionSpecific, makeField } from '../../wire/http2/header-field.ts';
+import { type HeaderField, HeaderKind, isConnectionSpecific, makeField } from '../../wire/http2/header-field.ts';
 import { encodeStateless } from '../../wire/http2/hpack-encoder.ts';
 import type { Http2Stream } from '../../wire/http2/stream.ts';
 
@@ -173,6 +173,7 @@ function isList(headers: readonly string[] | Readonly<Record<string, HeaderValue
 
 function checkedField(name: string, value: string): HeaderField {
   const field = makeField(name, value.trim());
-  if (field.kind === FieldKind.MALFORMED) throw new Error(`the header ${name} has characters that HTTP does not allow`);
+  if (field.kind === HeaderKind.MALFORMED)
+    throw new Error(`the header ${name} has characters that HTTP does not allow`);
   return field;
 }

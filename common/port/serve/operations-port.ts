@@ -7,8 +7,7 @@ import type { BindOptions } from '../listener/bind.ts';
 import { addMetricsRoutes, type Operations } from '../operations/operations-routes.ts';
 import { Routes } from '../routes/routes.ts';
 import { type ClientPort, type ListenAddress, listen } from './client-port.ts';
-import type { SmallSidesOptions } from './small-sides.ts';
-import { smallSides } from './small-sides.ts';
+import { type SmallSidesOptions, smallSides } from './small-sides.ts';
 
 export interface SmallPortOptions extends Pick<BindOptions, 'mayBeInstance'>, SmallSidesOptions {
   readonly listen: readonly ListenAddress[];

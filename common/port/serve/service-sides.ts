@@ -2,18 +2,21 @@
 
 import type { Declaration } from '../../runtime/route-declaration.ts';
 import { RangeResponse } from '../../wire/api/generated/messages.ts';
-import type { MethodName } from '../../wire/api/generated/service.ts';
-import { methods } from '../../wire/api/generated/service.ts';
+import { type MethodName, methods } from '../../wire/api/generated/service.ts';
 import type { LargeAnswers } from '../../wire/api/large-answers.ts';
 import type { Method } from '../../wire/api/method.ts';
 import { WatchResponseCodec } from '../../wire/api/watch-response-codec.ts';
 import type { MethodStats } from '../../wire/grpc/method-stats.ts';
-import type { GrpcServer, GrpcServerOptions, StreamHandler, UnaryHandler } from '../../wire/grpc/server.ts';
-import { createGrpcServer } from '../../wire/grpc/server.ts';
+import {
+  createGrpcServer,
+  type GrpcServer,
+  type GrpcServerOptions,
+  type StreamHandler,
+  type UnaryHandler,
+} from '../../wire/grpc/server.ts';
 import { serverLimits } from '../../wire/http2/limits.ts';
 import { orSelfEncoded } from '../../wire/protobuf/self-encoded.ts';
-import type { GatewayOptions } from '../gateway/gateway.ts';
-import { createGateway, jsonBytesMax, maxRequestBytesDefault } from '../gateway/gateway.ts';
+import { createGateway, type GatewayOptions, jsonBytesMax, maxRequestBytesDefault } from '../gateway/gateway.ts';
 import { healthHandler, healthMethods } from '../operations/grpc-health.ts';
 import { reflectionMethods, serveReflection } from '../operations/grpc-reflection.ts';
 import type { HealthChecks } from '../operations/operations-routes.ts';

@@ -4,12 +4,12 @@ import type { Call, Inbound, MaybePromise, Outbound } from './call.ts';
 import { type MethodName, methods, type Service } from './generated/service.ts';
 import type { Method } from './method.ts';
 
-export type UnaryCall = (request: unknown, call: Call) => MaybePromise<unknown>;
+export type UnaryFunction = (request: unknown, call: Call) => MaybePromise<unknown>;
 export type StreamCall = (call: Call, out: Outbound<unknown>) => Inbound<unknown>;
 
 /** Returns the call to serve instead of the given one. */
 export interface Decoration {
-  unary(call: UnaryCall, name: MethodName): UnaryCall;
+  unary(call: UnaryFunction, name: MethodName): UnaryFunction;
   stream(call: StreamCall, name: MethodName): StreamCall;
 }
 
@@ -20,7 +20,10 @@ export function decorated(service: Service, decoration: Decoration): Service {
     // shape.
     const call: unknown = service[name];
     const streams = method.requestStream || method.responseStream;
-    return [name, streams ? decoration.stream(call as StreamCall, name) : decoration.unary(call as UnaryCall, name)];
+    return [
+      name,
+      streams ? decoration.stream(call as StreamCall, name) : decoration.unary(call as UnaryFunction, name),
+    ];
   });
   return Object.fromEntries(calls) as Service;
 }

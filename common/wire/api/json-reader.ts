@@ -8,13 +8,13 @@
 
 import { assert } from '../../runtime/assert.ts';
 import { cached } from '../../runtime/cached.ts';
-import type { Field, MessageType } from '../protobuf/message-type.ts';
+import type { MessageField, MessageType } from '../protobuf/message-type.ts';
 import type { JsonScanner } from './json-scanner.ts';
 
 export type ReadJson = (scanner: JsonScanner) => unknown;
 
 interface FieldReader {
-  readonly field: Field;
+  readonly field: MessageField;
   /** This field's bit among the fields seen so far. */
   readonly bit: number;
   /** The bits of the other fields of its oneof. */
@@ -76,7 +76,7 @@ function fieldReaders(type: MessageType<unknown>): Map<string, FieldReader> {
   return readers;
 }
 
-function compileField(type: MessageType<unknown>, field: Field): ReadJson {
+function compileField(type: MessageType<unknown>, field: MessageField): ReadJson {
   const label = `${type.name}.${field.name}`;
   const read = compileValue(field, label);
   if (!field.repeated) return read;
@@ -88,7 +88,7 @@ function compileField(type: MessageType<unknown>, field: Field): ReadJson {
   };
 }
 
-function compileValue(field: Field, label: string): ReadJson {
+function compileValue(field: MessageField, label: string): ReadJson {
   switch (field.kind) {
     case 'bytes':
       return (scanner) => readBytes(scanner, label);
@@ -115,7 +115,7 @@ function compileValue(field: Field, label: string): ReadJson {
   }
 }
 
-function messageReader(field: Field, label: string): ReadJson {
+function messageReader(field: MessageField, label: string): ReadJson {
   let read: ReadJson | undefined;
   return (scanner) => {
     if (scanner.peek() !== 0x7b) throw scanner.unexpected(`${label} as an object`);
@@ -127,7 +127,7 @@ function messageReader(field: Field, label: string): ReadJson {
   };
 }
 
-function enumReader(field: Field, label: string): ReadJson {
+function enumReader(field: MessageField, label: string): ReadJson {
   const numbers = new Map(Object.entries(field.enumNames ?? {}).map(([number, name]) => [name, Number(number)]));
   return (scanner) => {
     if (scanner.peek() !== 0x22) return Number(readInteger(scanner, 'enum', label));

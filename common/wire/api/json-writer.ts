@@ -5,7 +5,7 @@
 
 import { assert } from '../../runtime/assert.ts';
 import { cached } from '../../runtime/cached.ts';
-import type { Field, MessageType } from '../protobuf/message-type.ts';
+import type { MessageField, MessageType } from '../protobuf/message-type.ts';
 import { jsonDepthMax } from './json-scanner.ts';
 
 type Message = Readonly<Record<string, unknown>>;
@@ -34,7 +34,7 @@ function compileMessage(type: MessageType<unknown>): WriteJson {
   };
 }
 
-function compileField(field: Field): WriteField {
+function compileField(field: MessageField): WriteField {
   const { key } = field;
   const first = `"${field.name}":`;
   const further = `,${first}`;
@@ -56,7 +56,7 @@ function compileField(field: Field): WriteField {
   };
 }
 
-function defaultOf(field: Field): (value: unknown) => boolean {
+function defaultOf(field: MessageField): (value: unknown) => boolean {
   switch (field.kind) {
     case 'bytes':
       return (value) => (value as Buffer).length === 0;
@@ -72,7 +72,7 @@ function defaultOf(field: Field): (value: unknown) => boolean {
   }
 }
 
-function compileValue(field: Field): WriteValue {
+function compileValue(field: MessageField): WriteValue {
   switch (field.kind) {
     case 'bytes':
       return (out, value) => `${out}"${(value as Buffer).toString('base64')}"`;

@@ -20,7 +20,7 @@ import { formatTimeout, timerMsMax } from './timeout.ts';
 import { TransportError } from './transport-error.ts';
 
 /** Opens a stream for a call that has reached the front of the queue. */
-export type OpenStream = (call: ClientCall, extra: readonly HeaderField[], endStream: boolean) => Http2Stream;
+export type OpenCallStream = (call: ClientCall, extra: readonly HeaderField[], endStream: boolean) => Http2Stream;
 
 export interface ClientCallParts {
   readonly method: Method;
@@ -68,7 +68,7 @@ export class ClientCall implements StreamReceiver, MessageSink {
   }
 
   /** The call has reached the front of the queue: sends its header fields and the queued data. */
-  begin(open: OpenStream): void {
+  begin(open: OpenCallStream): void {
     const waiting = this.#waiting!;
     this.#waiting = undefined;
     const stream = open(this, this.#extraFields(), false);
@@ -85,7 +85,7 @@ export class ClientCall implements StreamReceiver, MessageSink {
    * Sends the header fields, a single request and the end of the stream at once; replaces `begin`
    * if nothing is queued.
    */
-  beginWith(open: OpenStream, request: unknown, size: number): void {
+  beginWith(open: OpenCallStream, request: unknown, size: number): void {
     this.#waiting = undefined;
     this.#stream = open(this, this.#extraFields(), false);
     sendMessage(this.#stream, this.parts.method.request, { message: request, size, endStream: true });

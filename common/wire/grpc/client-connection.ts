@@ -14,7 +14,7 @@ import { clientLimits } from '../http2/limits.ts';
 import type { AbortCause, StreamReceiver } from '../http2/stream.ts';
 import { closedByPeer, Http2Transport, type TransportTimes } from '../http2/transport.ts';
 import type { CallOptions, ConnectionState, GrpcClientOptions } from './client.ts';
-import { ClientCall, type ClientCallParts, type OpenStream } from './client-call.ts';
+import { ClientCall, type ClientCallParts, type OpenCallStream } from './client-call.ts';
 import { acceptedEncodings } from './message-reader.ts';
 
 const waitingCallsMaxDefault = 10_000;
@@ -100,7 +100,7 @@ export class GrpcClientConnection implements ConnectionEvents {
     this.#connection.close();
   }
 
-  readonly #open: OpenStream = (call, extra, endStream) =>
+  readonly #open: OpenCallStream = (call, extra, endStream) =>
     this.#connection.openStream(call, call.parts.fields, extra, endStream);
 
   #whenPossible(call: ClientCall, begin: () => void): void {

@@ -27,7 +27,7 @@ export function intakeBudgets(): IntakeBudgets {
   return { started: new ByteBudget(12 * mebibyte), waiting: new ByteBudget(128 * mebibyte) };
 }
 
-export interface WaitingRequest {
+export interface WaitingCall {
   readonly bytes: number;
   /** Its call has ended meanwhile. */
   readonly isOver: () => boolean;
@@ -40,7 +40,7 @@ export class Intake {
   calls = 0;
   readonly #all: IntakeBudgets;
   readonly #setPaused: (isPaused: boolean) => void;
-  readonly #waiting = new Fifo<WaitingRequest>();
+  readonly #waiting = new Fifo<WaitingCall>();
   #startedBytes = 0;
   #waitingBytes = 0;
   #isStarting = false;
@@ -58,7 +58,7 @@ export class Intake {
   }
 
   /** Some request of this connection is in progress, and its end will start this one. */
-  wait(request: WaitingRequest): void {
+  wait(request: WaitingCall): void {
     this.#waiting.push(request);
     this.#countWaiting(request.bytes);
     this.#startMore();

@@ -2,7 +2,7 @@
 // names that end in `-bin` are binary: base64 on the wire, latin1 strings in the map. Names used by
 // the protocol itself are not metadata.
 
-import { FieldKind, type HeaderField, makeField } from '../http2/header-field.ts';
+import { type HeaderField, HeaderKind, makeField } from '../http2/header-field.ts';
 
 const reserved = new Set(['te', 'content-type', 'content-length', 'host']);
 const isReserved = (name: string): boolean => name.startsWith(':') || name.startsWith('grpc-') || reserved.has(name);
@@ -43,7 +43,7 @@ export function writeMetadata(metadata: ReadonlyMap<string, string>): HeaderFiel
   for (const [name, value] of metadata) {
     const text = name.endsWith('-bin') ? Buffer.from(value, 'latin1').toString('base64').replace(/==?$/, '') : value;
     const field = makeField(name, text, true);
-    if (field.kind === FieldKind.REGULAR && !isReserved(name)) fields.push(field);
+    if (field.kind === HeaderKind.REGULAR && !isReserved(name)) fields.push(field);
   }
   return fields;
 }

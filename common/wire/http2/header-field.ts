@@ -3,7 +3,7 @@
 // created, and stays with a field in a compression table.
 
 /** The kinds of fields that the rules of RFC 9113 section 8 distinguish. */
-export const FieldKind = {
+export const HeaderKind = {
   REGULAR: 0,
   METHOD: 1,
   SCHEME: 2,
@@ -19,7 +19,7 @@ export const FieldKind = {
    */
   MALFORMED: 8,
 } as const;
-export type FieldKind = (typeof FieldKind)[keyof typeof FieldKind];
+export type HeaderKind = (typeof HeaderKind)[keyof typeof HeaderKind];
 
 export interface HeaderField {
   readonly name: string;
@@ -27,17 +27,17 @@ export interface HeaderField {
   readonly value: string;
   /** Size of the field in tables and list limits (RFC 7541 section 4.1): name + value + 32. */
   readonly size: number;
-  readonly kind: FieldKind;
+  readonly kind: HeaderKind;
   /** Marked as "never indexed" (RFC 7541 section 7.1.3): proxies must not compress it either. */
   readonly sensitive: boolean;
 }
 
-const pseudoKinds = new Map<string, FieldKind>([
-  [':method', FieldKind.METHOD],
-  [':scheme', FieldKind.SCHEME],
-  [':authority', FieldKind.AUTHORITY],
-  [':path', FieldKind.PATH],
-  [':status', FieldKind.STATUS],
+const pseudoKinds = new Map<string, HeaderKind>([
+  [':method', HeaderKind.METHOD],
+  [':scheme', HeaderKind.SCHEME],
+  [':authority', HeaderKind.AUTHORITY],
+  [':path', HeaderKind.PATH],
+  [':status', HeaderKind.STATUS],
 ]);
 
 /** RFC 9113 section 8.2.2: fields that describe an HTTP/1.1 connection make a message malformed. */
@@ -53,26 +53,26 @@ const namePattern = /^[!#$%&'*+\-.^_`|~0-9a-z]+$/;
 const digits = /^[0-9]{1,15}$/;
 
 /** Valid values (RFC 9110 sections 9.1 and 15, RFC 3986 section 3.1). The router checks paths. */
-const pseudoPatterns: ReadonlyMap<FieldKind, RegExp> = new Map([
-  [FieldKind.METHOD, /^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/],
-  [FieldKind.SCHEME, /^[A-Za-z][A-Za-z0-9+\-.]*$/],
-  [FieldKind.STATUS, /^[1-9][0-9][0-9]$/],
+const pseudoPatterns: ReadonlyMap<HeaderKind, RegExp> = new Map([
+  [HeaderKind.METHOD, /^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/],
+  [HeaderKind.SCHEME, /^[A-Za-z][A-Za-z0-9+\-.]*$/],
+  [HeaderKind.STATUS, /^[1-9][0-9][0-9]$/],
 ]);
 
 export function makeField(name: string, value: string, sensitive = false): HeaderField {
   return { name, value, size: name.length + value.length + 32, kind: classify(name, value), sensitive };
 }
 
-function classify(name: string, value: string): FieldKind {
-  if (!validValue(value)) return FieldKind.MALFORMED;
+function classify(name: string, value: string): HeaderKind {
+  if (!validValue(value)) return HeaderKind.MALFORMED;
   if (name.charCodeAt(0) === 0x3a) {
-    const kind = pseudoKinds.get(name) ?? FieldKind.MALFORMED;
-    return pseudoPatterns.get(kind)?.test(value) === false ? FieldKind.MALFORMED : kind;
+    const kind = pseudoKinds.get(name) ?? HeaderKind.MALFORMED;
+    return pseudoPatterns.get(kind)?.test(value) === false ? HeaderKind.MALFORMED : kind;
   }
-  if (!namePattern.test(name) || connectionSpecific.has(name)) return FieldKind.MALFORMED;
-  if (name === 'te') return value === 'trailers' ? FieldKind.TE : FieldKind.MALFORMED;
-  if (name === 'content-length') return digits.test(value) ? FieldKind.CONTENT_LENGTH : FieldKind.MALFORMED;
-  return FieldKind.REGULAR;
+  if (!namePattern.test(name) || connectionSpecific.has(name)) return HeaderKind.MALFORMED;
+  if (name === 'te') return value === 'trailers' ? HeaderKind.TE : HeaderKind.MALFORMED;
+  if (name === 'content-length') return digits.test(value) ? HeaderKind.CONTENT_LENGTH : HeaderKind.MALFORMED;
+  return HeaderKind.REGULAR;
 }
 
 /** RFC 9113 section 8.2.1: no NUL, CR or LF anywhere, and no space or tab at either end. */

@@ -2,7 +2,7 @@
 // sections 8.1 to 8.3). Pure; single fields are already classified (header-field.ts). undefined
 // means malformed: a stream error PROTOCOL_ERROR.
 
-import { FieldKind, type HeaderField } from './header-field.ts';
+import { type HeaderField, HeaderKind } from './header-field.ts';
 
 /** There was no content-length. */
 export const unknownLength = -1;
@@ -43,13 +43,13 @@ function sort(fields: readonly HeaderField[]): Sorted | undefined {
   let contentLength = unknownLength;
   for (const field of fields) {
     const kind = field.kind;
-    if (kind === FieldKind.MALFORMED) return undefined;
-    if (kind === FieldKind.REGULAR) {
+    if (kind === HeaderKind.MALFORMED) return undefined;
+    if (kind === HeaderKind.REGULAR) {
       regular = true;
-    } else if (kind === FieldKind.TE) {
+    } else if (kind === HeaderKind.TE) {
       regular = true;
       te = true;
-    } else if (kind === FieldKind.CONTENT_LENGTH) {
+    } else if (kind === HeaderKind.CONTENT_LENGTH) {
       regular = true;
       const length = Number(field.value);
       if (contentLength !== unknownLength && contentLength !== length) return undefined;
@@ -60,11 +60,11 @@ function sort(fields: readonly HeaderField[]): Sorted | undefined {
     }
   }
   return {
-    method: pseudo[FieldKind.METHOD],
-    scheme: pseudo[FieldKind.SCHEME],
-    authority: pseudo[FieldKind.AUTHORITY],
-    path: pseudo[FieldKind.PATH],
-    status: pseudo[FieldKind.STATUS],
+    method: pseudo[HeaderKind.METHOD],
+    scheme: pseudo[HeaderKind.SCHEME],
+    authority: pseudo[HeaderKind.AUTHORITY],
+    path: pseudo[HeaderKind.PATH],
+    status: pseudo[HeaderKind.STATUS],
     te,
     contentLength,
   };
@@ -102,5 +102,5 @@ export function parseResponse(fields: readonly HeaderField[]): ResponseHead | un
 
 /** Sections 8.1 and 8.2.2: trailers have no pseudo-headers and no `te`. */
 export function validTrailers(fields: readonly HeaderField[]): boolean {
-  return fields.every((field) => field.kind === FieldKind.REGULAR || field.kind === FieldKind.CONTENT_LENGTH);
+  return fields.every((field) => field.kind === HeaderKind.REGULAR || field.kind === HeaderKind.CONTENT_LENGTH);
 }

@@ -7,7 +7,7 @@
 //   {kvs: [a, b, c], count: 3} -> {count: 3}, {kvs: [a, b]}, {kvs: [c]}
 
 import { type Codec, encode } from './codec.ts';
-import type { Field, MessageType } from './message-type.ts';
+import type { MessageField, MessageType } from './message-type.ts';
 import { SelfEncoded } from './self-encoded.ts';
 import { delimitedSize, writeVarint } from './wire.ts';
 
@@ -21,7 +21,7 @@ export interface LongShape {
 }
 
 export interface LongField {
-  readonly field: Field;
+  readonly field: MessageField;
   /** Undefined if its messages contain no list. */
   readonly child: LongShape | undefined;
 }
@@ -64,7 +64,7 @@ export function itemsIn(shape: LongShape, message: unknown): number {
   return items;
 }
 
-export function itemsInField(message: unknown, field: Field, child: LongShape | undefined): number {
+export function itemsInField(message: unknown, field: MessageField, child: LongShape | undefined): number {
   const value = (message as Readonly<Record<string, unknown>>)[field.key];
   if (value === undefined) return 0;
   if (!field.repeated) return itemsIn(child!, value);

@@ -5,7 +5,7 @@ import type { Codec } from './codec.ts';
 
 export type FieldKind = 'bytes' | 'string' | 'bool' | 'int32' | 'uint32' | 'int64' | 'uint64' | 'enum' | 'message';
 
-export interface Field {
+export interface MessageField {
   /** Name in the .proto file, which is also etcd's JSON name: `range_end`. */
   readonly name: string;
   /** JSON name in lowerCamelCase, which protobuf's mapping accepts as well: `rangeEnd`. */
@@ -25,7 +25,7 @@ export interface Field {
 }
 
 export interface MessageType<T> extends Codec<T> {
-  readonly fields: readonly Field[];
+  readonly fields: readonly MessageField[];
   /**
    * Creates a complete message: absent scalars get protobuf's defaults, absent submessages are
    * undefined.

@@ -10,10 +10,10 @@ import { hostNetwork } from '../../../common/host/host-network.ts';
 import { canonicalAddress } from '../../../common/host/network.ts';
 import { runTool } from '../../../common/host/run-tool.ts';
 import { codeOf } from '../../../common/runtime/error-text.ts';
-import type { Place } from '../../../registry/records/intentions/guard-records.ts';
+import type { Endpoint } from '../../../registry/records/intentions/guard-records.ts';
 import { loadScript } from '../../nft/nft.ts';
 import { deleteTable } from '../../nft/script.ts';
-import { type Door, type Plan, placeText } from '../plan.ts';
+import { endpointText, type FirewallRule, type Plan } from '../plan.ts';
 import { ownAddressTest, Verdicts } from '../verdict.ts';
 
 const trackedFile = '/proc/self/net/nf_conntrack';
@@ -28,8 +28,8 @@ const firstPort = 61_000;
 
 /** One end, and the address and port under which it knows the other. */
 export interface End {
-  readonly place: Place;
-  readonly peer: Place;
+  readonly place: Endpoint;
+  readonly peer: Endpoint;
 }
 
 export interface Tracked {
@@ -38,7 +38,7 @@ export interface Tracked {
 }
 
 export interface Forwarded extends Tracked {
-  readonly door: Door;
+  readonly door: FirewallRule;
   readonly sender: string;
 }
 
@@ -65,7 +65,7 @@ export async function readTracked(plan: Plan): Promise<TrackedConnections | unde
     const [client, server] = endsOf(line);
     if (client === undefined || server === undefined) continue;
     if (isOwn(client.place.address) || isOwn(server.place.address)) {
-      const isTranslated = placeText(client.peer) !== placeText(server.place);
+      const isTranslated = endpointText(client.peer) !== endpointText(server.place);
       if (isTranslated && translated.length < translatedMax) translated.push({ client, server });
       continue;
     }

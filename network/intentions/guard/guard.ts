@@ -4,9 +4,9 @@
 import { messageOf } from '../../../common/runtime/error-text.ts';
 import { Task, type TaskEnvironment } from '../../../common/runtime/tasks/task.ts';
 import { tableWatch } from '../../nft/nft.ts';
-import { digestOf, emptyPlan, filtersOf, type GuardStatus, type Knock, type Plan, sshPort } from '../plan.ts';
+import { type DeniedPacket, digestOf, emptyPlan, filtersOf, type GuardStatus, type Plan, sshPort } from '../plan.ts';
 import { type GuardFiles, readSshPorts } from './guard-files.ts';
-import { ensureRuleset, type Leads, readKnocks, readLeads } from './kernel-table.ts';
+import { ensureRuleset, type Leads, readDeniedPackets, readLeads } from './kernel-table.ts';
 import { closeDenied } from './open-connections.ts';
 import { rulesetOf, table } from './ruleset.ts';
 
@@ -46,7 +46,7 @@ export class Guard {
   #unclosed: readonly number[] = [];
   /** Each sweep has them read again. */
   #leads: Leads | undefined;
-  #knocks: Knock[] = [];
+  #knocks: DeniedPacket[] = [];
   #knocksReadMs = Number.NEGATIVE_INFINITY;
   #sweptMs = Number.NEGATIVE_INFINITY;
 
@@ -75,7 +75,7 @@ export class Guard {
     // Before the change, which may remove the doors with their notes.
     const doors = this.#status.isOpen ? [] : (this.#plan?.doors ?? []);
     const withinMs = isFirst ? Number.POSITIVE_INFINITY : nowMs - this.#knocksReadMs + 1_000;
-    const noted = doors.length > 0 ? await readKnocks(doors, withinMs) : [];
+    const noted = doors.length > 0 ? await readDeniedPackets(doors, withinMs) : [];
     // A host that confirms an intention asks twice in a row.
     if (withinMs < 2_000 || this.#leads === undefined) this.#leads = await readLeads(doors, this.#leads);
     this.#knocksReadMs = nowMs;

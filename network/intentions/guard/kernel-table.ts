@@ -7,7 +7,7 @@ import * as field from '../../../common/records/fields.ts';
 import { grouped } from '../../../common/runtime/grouped.ts';
 import { parseJson } from '../../../common/runtime/json-in.ts';
 import { type ListedTable, listSet, listTable, loadScript } from '../../nft/nft.ts';
-import type { Door, Knock, Lead, Sender } from '../plan.ts';
+import type { DeniedPacket, FirewallRule, Lead, Sender } from '../plan.ts';
 import {
   leadsOf,
   notedSeconds,
@@ -57,9 +57,9 @@ function isSame({ chains }: Ruleset, listed: ListedTable | undefined): boolean {
 }
 
 /** The refused senders at the doors whose ports have had one within `withinMs`. */
-export async function readKnocks(doors: readonly Door[], withinMs: number): Promise<Knock[]> {
+export async function readDeniedPackets(doors: readonly FirewallRule[], withinMs: number): Promise<DeniedPacket[]> {
   const ageOf = ({ expires = 0 }: Element): number => Math.max(0, notedSeconds - expires - 1) * 1_000;
-  const knocks: Knock[] = [];
+  const knocks: DeniedPacket[] = [];
   const ages = new Map((await elementsOf('knocked')).map((each) => [each.val, ageOf(each)]));
   const detours = doors.flatMap((door) => (door.detour?.machines.length ? { ...door, id: door.detour.id } : []));
   for (const [door, same] of grouped([...doors, ...detours], ({ id }) => id)) {
@@ -74,7 +74,7 @@ export async function readKnocks(doors: readonly Door[], withinMs: number): Prom
 }
 
 /** `ports` names those of all leads. While they stay the same, `last` is returned, which saves two calls for each service. */
-export async function readLeads(doors: readonly Door[], last?: Leads): Promise<Leads> {
+export async function readLeads(doors: readonly FirewallRule[], last?: Leads): Promise<Leads> {
   const [tokens, all] = [tokensOf(doors), [] as Lead[]];
   const ports =
     tokens.length === 0

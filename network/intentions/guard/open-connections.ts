@@ -4,8 +4,8 @@
 import { hostNetwork } from '../../../common/host/host-network.ts';
 import { canonicalAddress } from '../../../common/host/network.ts';
 import { runTool } from '../../../common/host/run-tool.ts';
-import type { Place } from '../../../registry/records/intentions/guard-records.ts';
-import { cannotClose, type Door, type Knock, type Plan, placeText, type Sender } from '../plan.ts';
+import type { Endpoint } from '../../../registry/records/intentions/guard-records.ts';
+import { cannotClose, type DeniedPacket, endpointText, type FirewallRule, type Plan, type Sender } from '../plan.ts';
 import { ownAddressTest, Verdicts } from '../verdict.ts';
 import { type End, readTracked, resetForwarded, type Tracked } from './forwarded-connections.ts';
 import { readAnswered } from './kernel-table.ts';
@@ -18,13 +18,13 @@ const withoutConntrack =
   'cannot find or end the idle connections of containers; install the package conntrack, or conntrack-tools on RHEL';
 
 interface OpenSocket {
-  readonly local: Place;
-  readonly peer: Place;
+  readonly local: Endpoint;
+  readonly peer: Endpoint;
   readonly user: number;
 }
 
 interface Denied {
-  readonly door: Door;
+  readonly door: FirewallRule;
   readonly sender: Sender;
   /** As in `readAnswered`. */
   readonly tuple: string;
@@ -33,7 +33,7 @@ interface Denied {
 }
 
 interface Sweep {
-  readonly knocks: Knock[];
+  readonly knocks: DeniedPacket[];
   readonly closed: number;
   /** These two are as in `GuardStatus`. */
   readonly unclosed: readonly number[];
@@ -70,7 +70,7 @@ async function findDenied(plan: Plan, translated: readonly Tracked[]): Promise<D
     '--extended',
     ports.map((port) => `sport = :${port} or dport = :${port}`),
   );
-  const keyOf = ({ peer, place }: End): string => `${placeText(place)} ${placeText(peer)}`;
+  const keyOf = ({ peer, place }: End): string => `${endpointText(place)} ${endpointText(peer)}`;
   const byEnd = new Map(translated.flatMap((it) => [it.client, it.server].map((end) => [keyOf(end), it] as const)));
   const sockets = lines.flatMap((line) => parseSocket(line) ?? []);
   const addresses = [...hostNetwork.addresses(), ...new Set(sockets.map(({ local }) => local.address))];
@@ -79,7 +79,7 @@ async function findDenied(plan: Plan, translated: readonly Tracked[]): Promise<D
     const way = byEnd.get(keyOf({ place: local, peer }));
     const [dialed, reached] = [way?.client.peer, way?.server.place];
     const ofPeer = `src ${textOf(local)}:${local.port} and dst ${textOf(peer)}`;
-    const isClient = dialed !== undefined && placeText(dialed) === placeText(peer);
+    const isClient = dialed !== undefined && endpointText(dialed) === endpointText(peer);
     // A connection within the machine is judged at its client, where the user is known.
     const incoming =
       isOwn(peer.address) || isClient ? undefined : verdicts.refusal(peer.address, dialed ?? local, local);
@@ -126,6 +126,6 @@ function parseSocket(line: string): OpenSocket | undefined {
   return local && peer && { local, peer, user: Number(user ?? 0) };
 }
 
-function textOf({ address }: Place): string {
+function textOf({ address }: Endpoint): string {
   return address.includes(':') ? `[${address}]` : address;
 }

@@ -3,9 +3,13 @@
 // so use only what nft can print and read again. Pure.
 
 import { contains, memberTest, parseNetwork } from '../../../common/host/network.ts';
-import { type Place, probeSegmentBytes, testSegmentBytes } from '../../../registry/records/intentions/guard-records.ts';
+import {
+  type Endpoint,
+  probeSegmentBytes,
+  testSegmentBytes,
+} from '../../../registry/records/intentions/guard-records.ts';
 import { deleteTable, flushTable } from '../../nft/script.ts';
-import { type Detour, type Door, digestOf, type Plan } from '../plan.ts';
+import { type Detour, digestOf, type FirewallRule, type Plan } from '../plan.ts';
 
 export const table = 'inet rollcall_guard';
 /** The kernel notes this many senders of each kind at a door, for this long. */
@@ -163,7 +167,12 @@ function addHooks(rules: Rules, plan: Plan): void {
   rules.add('doorless', 'accept');
 }
 
-function addDispatch(rules: Rules, plan: Plan, chain: string, verdictOf: (door: Door, at: number) => string): void {
+function addDispatch(
+  rules: Rules,
+  plan: Plan,
+  chain: string,
+  verdictOf: (door: FirewallRule, at: number) => string,
+): void {
   rules.add(chain, ...atPlaces(plan.spared).map((match) => `${match} accept`));
   for (const [at, door] of plan.doors.entries()) {
     rules.add(chain, ...atPlaces(door.places).map((match) => `${match} ${verdictOf(door, at)}`));
@@ -174,7 +183,7 @@ function addDispatch(rules: Rules, plan: Plan, chain: string, verdictOf: (door: 
   }
 }
 
-function addDoor(rules: Rules, plan: Plan, door: Door, at: number): void {
+function addDoor(rules: Rules, plan: Plan, door: FirewallRule, at: number): void {
   const { detour, id, isEnforced, isRemote, sources, users } = door;
   // Nobody takes these datagrams, so `enforce` would cut nothing.
   const idle = isEnforced || isRemote || plan.tcpOnly.length === 0 ? [] : [`udp dport ${listOf(plan.tcpOnly)} accept`];
@@ -278,18 +287,18 @@ function addStamp(rules: Rules, networks: readonly string[]): void {
   rules.add('stamp', 'meta skuid != 4294967295 tcp urgptr set 1');
 }
 
-function atPlaces(places: readonly Place[]): string[] {
+function atPlaces(places: readonly Endpoint[]): string[] {
   return families.flatMap(({ has, ip }) => {
     const pairs = places.flatMap(({ address, port }) => (has(address) ? `${address} . ${port}` : []));
     return pairs.length === 0 ? [] : `${ip} daddr . th dport ${listOf(pairs)}`;
   });
 }
 
-export function portsOf(doors: readonly Door[]): number[] {
+export function portsOf(doors: readonly FirewallRule[]): number[] {
   return [...new Set(doors.flatMap(({ places, ports }) => [...ports, ...places.map(({ port }) => port)]))];
 }
 
-export function tokensOf(doors: readonly Door[]): number[] {
+export function tokensOf(doors: readonly FirewallRule[]): number[] {
   return [...new Set(doors.flatMap(({ detour }) => detour?.token ?? []))];
 }
 

@@ -4,7 +4,7 @@
 import * as v from 'valibot';
 import * as field from '../../../common/records/fields.ts';
 import type { RecordOf } from '../../../common/records/record-keys.ts';
-import { isMapping } from '../../../common/runtime/json-in.ts';
+import { isMapping } from '../../../common/runtime/parsed-values.ts';
 import { declareKey, declareRecord } from '../declaration.ts';
 import { aged, orWithHost, overwritten, ownedBy, untilDeleted, usageAgeMaxMs, whileRunning } from '../lifetimes.ts';
 

@@ -46,7 +46,7 @@ export const authorityRecord = declareRecord({
 export type Authority = RecordOf<typeof authorityRecord>;
 
 /** What a host may do, besides reading the registry. */
-const hostRights = v.object({
+const hostPermissions = v.object({
   /** Register the services with these names, in which `*` stands for any text. */
   services: field.list(v.string()),
   /** Use Consul's key-value store. */
@@ -56,9 +56,9 @@ const hostRights = v.object({
   /** Change prepared queries. Absent in older records. */
   queries: field.optional(v.boolean()),
 });
-export type HostRights = field.Value<typeof hostRights>;
+export type HostPermissions = field.Value<typeof hostPermissions>;
 /** These concern data that is one for all hosts. A stolen credential would open all of it, so a host gets them only on request. */
-export type SharedRights = Omit<HostRights, 'services'>;
+export type SharedPermissions = Omit<HostPermissions, 'services'>;
 
 /** A machine, by its address: the beginnings of the digests of the keys of its core node and its host. */
 const tokenUse = field.extensible({ from: v.string(), core: v.optional(v.string()), host: v.optional(v.string()) });
@@ -74,7 +74,7 @@ export const joinTokenRecords = declareRecord({
   ),
   secrets: ['digest'],
   schema: field.extensible({
-    ...hostRights.entries,
+    ...hostPermissions.entries,
     kind: v.picklist(['core', 'host']),
     /** As in `JoinToken`. */
     sync: v.optional(v.string()),
@@ -129,7 +129,7 @@ export const hostRecords = declareRecord({
   restore: 'named',
   schema: field.extensible({
     ...machine,
-    ...hostRights.entries,
+    ...hostPermissions.entries,
     tokenId: field.string,
     /** Counts the tokens that the host has shown, so that a late request cannot bring an earlier one back. */
     tokenTurn: field.optionalNumber,
@@ -140,9 +140,9 @@ export const hostRecords = declareRecord({
     /** That of its token. */
     forgetAfterMs: field.optionalNumber,
     /** What an operator has granted. Another token does not take it away. */
-    granted: field.optional(field.extensible(hostRights.entries)),
+    granted: field.optional(field.extensible(hostPermissions.entries)),
     /** Present while its role may still have the permissions of an earlier token, or lack what was granted. */
-    formerRights: field.optional(field.extensible(hostRights.entries)),
+    formerRights: field.optional(field.extensible(hostPermissions.entries)),
     /** Only for the link of another datacenter: the digest of the key with which its hosts connect. */
     delegate: field.optionalString,
     /** The one before it, while those hosts change over. */

@@ -19,7 +19,7 @@ import {
 } from './drained-instances.ts';
 
 /** An instance by its key in latin1, a node by its name, or a process as `processOf` names it. */
-export type Target =
+export type DrainTarget =
   | { readonly key: string }
   | { readonly node: string }
   | { readonly process: string; readonly isOfImport: boolean };
@@ -57,7 +57,7 @@ export class DrainMarks {
   }
 
   /** Returns where instances may have changed. */
-  change(kv: KeyValue, isSet: boolean): readonly Target[] {
+  change(kv: KeyValue, isSet: boolean): readonly DrainTarget[] {
     if (hasPrefix(kv.key, this.#ofNodes)) {
       const node = kv.key.toString('utf8', this.#ofNodes.length);
       if (isSet) this.#nodes.set(node, kv);
@@ -80,13 +80,13 @@ export class DrainMarks {
   }
 
   /** Returns where instances may have been drained. */
-  replace(marks: readonly KeyValue[]): readonly Target[] {
+  replace(marks: readonly KeyValue[]): readonly DrainTarget[] {
     for (const map of [this.#instances, this.#byProcess, this.#nodes]) map.clear();
     return marks.flatMap((mark) => this.change(mark, true));
   }
 
   /** A record has come or gone. Returns where that may change another instance. */
-  see(instance: Instance, by: 1 | -1): Target | undefined {
+  see(instance: Instance, by: 1 | -1): DrainTarget | undefined {
     if (!isStoppedInConsul(instance)) return undefined;
     count(this.#maintained, twinName(instance), instance, by);
     return { process: processOf(instance), isOfImport: true };

@@ -2,7 +2,7 @@
 // that cannot be read counts as absent and never keeps an instance out of the answers. Records of
 // services without them do not mention them.
 
-import { isWholeIn } from '../../../common/runtime/json-in.ts';
+import { isWholeIn } from '../../../common/runtime/parsed-values.ts';
 
 /** By name: `lan`, `wan`. */
 export type TaggedAddresses = Readonly<Record<string, { readonly address: string; readonly port: number }>>;

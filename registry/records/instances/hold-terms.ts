@@ -2,7 +2,7 @@
 // silent, and which checks show that it is still fit. A value that cannot be read counts as absent,
 // and never keeps an instance out of the answers.
 
-import { isWholeIn } from '../../../common/runtime/json-in.ts';
+import { isWholeIn } from '../../../common/runtime/parsed-values.ts';
 
 /** A check without secrets. It has no host: it is only ever sent to the instance's address. */
 export type HoldCheck = {

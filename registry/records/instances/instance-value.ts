@@ -5,7 +5,7 @@
 import { isIP } from 'node:net';
 import { unmappedAddress } from '../../../common/host/address-octets.ts';
 import { messageOf } from '../../../common/runtime/error-text.ts';
-import { isMapping } from '../../../common/runtime/json-in.ts';
+import { isMapping } from '../../../common/runtime/parsed-values.ts';
 import { declareRecord } from '../declaration.ts';
 import { withLease } from '../lifetimes.ts';
 import { labelProblem, quoted, serviceOctetsMax } from '../names/dns-label.ts';
@@ -120,7 +120,7 @@ function problem(text: string): { readonly problem: string } {
 
 function parseJson(text: string): Record<string, unknown> {
   try {
-    return JSON.parse(text) as Record<string, unknown>;
+    return JSON.parse(text);
   } catch (error) {
     throw new ValueProblem(`value is not valid JSON: ${messageOf(error)}`);
   }

@@ -2,8 +2,6 @@
 // not know this field uses that. A list that cannot be read counts as absent, and never keeps an
 // instance out of the answers.
 
-import { dnsLabel } from '../names/dns-label.ts';
-
 export interface NamedPort {
   /** Unique in its instance, without regard to case. */
   readonly name: string;
@@ -71,29 +69,4 @@ export function storedProtocol(named: string | undefined): StoredProtocol {
 /** The inverse of `storedProtocol`. */
 export function namedProtocol({ namesTcp, protocol }: StoredProtocol): string | undefined {
   return protocol === 'tcp' && !namesTcp ? undefined : protocol;
-}
-
-interface Listening extends NamedPorts, StoredProtocol {
-  readonly port: number;
-}
-
-/**
- * An instance as the clients of one of its named ports see it. Clients find a port by the DNS label of its name;
- * named-ports.ts has the stored form. The instance as the clients of each named port see it: with the number and
- * protocol of that port. By the DNS label of the name; if two names have one label, the first counts. Never stored.
- */
-export function portViews<T extends Listening>(instance: T): ReadonlyMap<string, T> {
-  const views = new Map<string, T>();
-  for (const { name, namesTcp, port, protocol = instance.protocol } of instance.ports ?? []) {
-    const label = dnsLabel(name);
-    const mark = namesTcp === instance.namesTcp ? undefined : { namesTcp };
-    if (!views.has(label)) views.set(label, { ...instance, ...mark, port, protocol: protocol.toLowerCase() });
-  }
-  return views;
-}
-
-/** Whether an instance, or a view of it, has the number of this port; without a name, of the default. */
-export function isAtPort({ port, ports }: Listening, name?: string): boolean {
-  if (name === undefined) return (ports?.find(({ isDefault }) => isDefault)?.port ?? port) === port;
-  return ports?.find((each) => dnsLabel(each.name) === dnsLabel(name))?.port === port;
 }

@@ -5,7 +5,7 @@ import * as v from 'valibot';
 import { canonicalAddress } from '../../../common/host/network.ts';
 import * as field from '../../../common/records/fields.ts';
 import type { RecordOf } from '../../../common/records/record-keys.ts';
-import { isWholeIn } from '../../../common/runtime/json-in.ts';
+import { isWholeIn } from '../../../common/runtime/parsed-values.ts';
 import { declareKey, declareRecord, defaultPrefix } from '../declaration.ts';
 import type { Lifetime } from '../lifetimes.ts';
 
@@ -14,7 +14,7 @@ export const probeSegmentBytes = 537;
 /** The segment size of a probe that tests a guard. The guard judges it as any caller, also if it comes from a core node. */
 export const testSegmentBytes = 538;
 
-export interface Place {
+export interface Endpoint {
   readonly address: string;
   readonly port: number;
 }
@@ -29,10 +29,10 @@ export interface Place {
  * - `check`: the id of a health check from the API, which counts as the whole machine too.
  * - `overflow`: empty. There were more than a report has room for.
  */
-export const sightingKinds = ['address', 'aside', 'container', 'user', 'proxy', 'check', 'overflow'] as const;
+export const deniedKinds = ['address', 'aside', 'container', 'user', 'proxy', 'check', 'overflow'] as const;
 
-export const sightingKeptMs = 86_400_000;
-export const sightingStepMs = 60_000;
+export const deniedKeptMs = 86_400_000;
+export const deniedStepMs = 60_000;
 
 /** `away`: the guard does not answer, and the kernel keeps its last plan. `open`: after `rollcall guard open`. */
 export const guardStates = ['none', 'running', 'away', 'open'] as const;
@@ -71,7 +71,7 @@ export const callerRecords = declareRecord({
 });
 export type CallerRecord = RecordOf<typeof callerRecords>;
 
-/** An endpoint that a host guards. `placeKey` makes the key. */
+/** An endpoint that a host guards. `endpointKey` makes the key. */
 export const guardEndpointRecords = declareKey({
   key: 'guard/places/SERVICE/NODE~ADDRESS~PORT',
   description:
@@ -102,19 +102,19 @@ const callerObstacle = v.object({
 export type CallerObstacle = field.Value<typeof callerObstacle>;
 
 /** Somebody whom the intention of a service has refused, or would have. */
-const sighting = v.object({
+const deniedCaller = v.object({
   service: field.text,
-  kind: v.fallback(v.picklist(sightingKinds), 'overflow'),
+  kind: v.fallback(v.picklist(deniedKinds), 'overflow'),
   who: field.text,
   /** The name of a user; otherwise empty. */
   name: field.text,
   /** The reporter's callers to which the program belonged at that time. */
   callers: texts,
   wasRefused: field.flag,
-  /** On the wall clock of the reporter. It may lag by `sightingStepMs`. */
+  /** On the wall clock of the reporter. It may lag by `deniedStepMs`. */
   lastMs: field.count,
 });
-export type Sighting = field.Value<typeof sighting>;
+export type DeniedCaller = field.Value<typeof deniedCaller>;
 
 /** What a machine has made of one intention. */
 const confirmation = v.object({
@@ -149,7 +149,7 @@ export const guardReportRecords = declareRecord({
     callers: field.list(declaredCaller, listMax),
     obstacles: v.optional(field.list(callerObstacle, listMax)),
     confirmed: field.list(confirmation, listMax),
-    seen: field.list(sighting, listMax),
+    seen: field.list(deniedCaller, listMax),
     /** The names under which the host may have records, so that its next process finds them. */
     owns: texts,
   }),
@@ -167,12 +167,12 @@ export const noNode = '';
 /** The value of a place whose machine lacks the address. That of any other place of a host is empty. */
 export const standbyValue = 'standby';
 
-export function placeKey(service: string, node: string, { address, port }: Place): string {
+export function endpointKey(service: string, node: string, { address, port }: Endpoint): string {
   return `${guardEndpointRecords.prefix}${service}/${node}~${address}~${port}`;
 }
 
 /** `name` is the last part of the key. */
-export function parsePlaceName(name: string): (Place & { readonly node: string }) | undefined {
+export function parseEndpointName(name: string): (Endpoint & { readonly node: string }) | undefined {
   const [node = '', address = '', port] = name.split('~');
   const isValid = canonicalAddress(address) === address && isWholeIn(Number(port), 1, 65_535);
   return isValid ? { node, address, port: Number(port) } : undefined;

@@ -21,7 +21,6 @@ const edit = v.object({
   by: field.provided(v.string(), field.textUpTo(actorCharsMax)),
   verb: v.picklist(['created', 'changed', 'deleted', 'put back']),
 });
-export type EditVerb = field.Value<typeof edit>['verb'];
 
 /** An edit of an entry. */
 export const entryEditRecords = declareRecord({

@@ -2,7 +2,8 @@
 // etcd are found without changes: SkyDNS (CoreDNS, registrator, external-dns), etcd's gRPC naming
 // (clientv3/naming), go-zero and Kratos. We only read them and never write to them.
 
-import { isMapping, jsonIn } from '../../../common/runtime/json-in.ts';
+import { jsonIn } from '../../../common/runtime/json-in.ts';
+import { isMapping } from '../../../common/runtime/parsed-values.ts';
 import { instanceBytesMax } from '../instances/instance.ts';
 import { type ParsedInstance, parseHostPort, parseInstanceValue } from '../instances/instance-value.ts';
 import { quoted } from '../names/dns-label.ts';
@@ -41,13 +42,13 @@ export function skydnsLayout(prefix: string): KeyLayout {
   };
 }
 
-interface SkydnsPlace {
+interface SkydnsEndpoint {
   readonly service: string;
   readonly id: string;
   readonly tags: readonly string[];
 }
 
-function skydnsInstance(fields: Record<string, unknown>, { service, id, tags }: SkydnsPlace): ParsedInstance {
+function skydnsInstance(fields: Record<string, unknown>, { service, id, tags }: SkydnsEndpoint): ParsedInstance {
   const { host, port, priority, weight, text, ttl, group } = fields;
   const mapped = {
     address: scalar(host),

@@ -10,7 +10,7 @@ import { nameCharsMax } from '../instances/instance.ts';
 import { nameMark } from '../names/dns-label.ts';
 import { servicePrefix } from './key-layout.ts';
 
-export interface InstancePlace {
+export interface InstanceEndpoint {
   readonly node: string;
   readonly id: string;
   readonly address: string;
@@ -20,7 +20,7 @@ export interface InstancePlace {
 /** Longer ids are truncated here; the hash covers the whole id. */
 const idCharsMax = 100;
 
-export function instanceSlot({ node, id, address, port }: InstancePlace): string {
+export function instanceSlot({ node, id, address, port }: InstanceEndpoint): string {
   const mark = nameMark(JSON.stringify([id, address, port]));
   // Readers refuse a longer slot, so a long node name leaves less room for the id.
   const room = Math.max(0, nameCharsMax - `${node}~~${mark}`.length);

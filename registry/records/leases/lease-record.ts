@@ -54,7 +54,7 @@ export const leaseRecords = declareRecord({
 export type LeaseRecord = RecordOf<typeof leaseRecords>;
 
 /** Where the holder of a lease runs, and in which release. Only agents say so, and none before version 0.3. */
-export type HolderPlace = Pick<LeaseRecord, 'address' | 'hostName' | 'process' | 'release' | 'home' | 'mayBeCopy'>;
+export type HolderHost = Pick<LeaseRecord, 'address' | 'hostName' | 'process' | 'release' | 'home' | 'mayBeCopy'>;
 
 /** `/rollcall/registry/leases/host-a~694d8f0a`. The node comes first, for permissions. */
 export function leaseRecordKey(node: string, leaseId: bigint, prefix: string = defaultPrefix): string {

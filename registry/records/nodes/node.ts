@@ -6,7 +6,7 @@ import { isIP } from 'node:net';
 import * as v from 'valibot';
 import { unmappedAddress } from '../../../common/host/address-octets.ts';
 import * as field from '../../../common/records/fields.ts';
-import type { Codec } from '../../../common/records/record-keys.ts';
+import type { RecordCodec } from '../../../common/records/record-keys.ts';
 import { checkedJson } from '../../../common/runtime/json-in.ts';
 import { isUuid } from '../../../common/runtime/uuid.ts';
 import { declareKey, declareRecord } from '../declaration.ts';
@@ -143,7 +143,7 @@ export function parseNodeValue(value: string | Buffer, name: string): ParsedNode
 
 export type NodeDetails = Pick<Node, 'consulForward' | 'datacenter' | 'id' | 'meta' | 'region' | 'wanAddress' | 'zone'>;
 
-const nodeCodec: Codec<Node, 'absent'> = {
+const nodeCodec: RecordCodec<Node, 'absent'> = {
   read(value, name) {
     const parsed = parseNodeValue(value, name);
     return 'problem' in parsed ? parsed : { value: parsed.node };

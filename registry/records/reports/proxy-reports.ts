@@ -8,16 +8,16 @@ import { declareRecord } from '../declaration.ts';
 import { aged, hourMs, orWithHost, overwritten, withLease } from '../lifetimes.ts';
 
 /** Instances in the report of one proxy. The worst and the busiest come first. */
-export const complaintsMax = 50;
+export const outlierReportsMax = 50;
 /** In a large fleet, a host does not report a failure that so many others have reported. */
 export const enoughReporters = 10;
 /** Further failures are reported by every host that sees them. */
 export const wellKnownMax = 500;
 export const trafficInstancesMax = 1_000;
 /** Services that may be looked at together. */
-export const lookedAtMax = 20;
-export const lookPeriodMsMin = 2_000;
-const lookPeriodMsMax = 600_000;
+export const subscribedServicesMax = 20;
+export const reportPeriodMsMin = 2_000;
+const reportPeriodMsMax = 600_000;
 
 /**
  * `status`: HTTP status 5xx. `grpc`: a status that blames the server. `overdue`: no response for much longer
@@ -49,7 +49,7 @@ function withDefaults<Row extends ReportedInstance>(row: Row): Row {
 }
 
 /** An instance that fails for one proxy. The record of the proxy has a list of them (reader-record.ts). */
-export const complaint = field.mapped(
+export const outlierReport = field.mapped(
   v.object({
     ...reportedInstance.entries,
     /** The most frequent kind of failure. */
@@ -64,7 +64,7 @@ export const complaint = field.mapped(
   }),
   withDefaults,
 );
-export type Complaint = field.Value<typeof complaint>;
+export type OutlierReport = field.Value<typeof outlierReport>;
 
 /** `latencies`: how many responses each bucket has (`latencyBucket`). */
 const instanceTraffic = v.object({
@@ -82,7 +82,7 @@ export const trafficRecords = declareRecord({
     /** The time that the counts cover. */
     spanMs: field.positiveInteger,
     /** The labels of the services that it covers, even if they had no traffic. */
-    services: field.list(field.text, lookedAtMax),
+    services: field.list(field.text, subscribedServicesMax),
     instances: field.list(field.mapped(instanceTraffic, withDefaults), trafficInstancesMax),
   }),
   // A period that readers ignore is no reason to fail.
@@ -102,13 +102,13 @@ export const subscriptionRecords = declareRecord({
     service: field.name,
     /** How often each proxy reports. */
     periodMs: v.fallback(
-      v.pipe(field.count, v.toMinValue(lookPeriodMsMin), v.toMaxValue(lookPeriodMsMax)),
-      lookPeriodMsMin,
+      v.pipe(field.count, v.toMinValue(reportPeriodMsMin), v.toMaxValue(reportPeriodMsMax)),
+      reportPeriodMsMin,
     ),
   }),
   unreadable: 'absent',
 });
-export type Look = RecordOf<typeof subscriptionRecords>;
+export type TrafficSubscription = RecordOf<typeof subscriptionRecords>;
 
 /** The outliers that further hosts need not report, as short hashes (../../usage/well-known.ts). */
 export const wellKnownRecord = declareRecord({

@@ -7,7 +7,7 @@ import type { RecordOf } from '../../../common/records/record-keys.ts';
 import { declareRecord, defaultPrefix } from '../declaration.ts';
 import { withLease } from '../lifetimes.ts';
 import { aclReport } from '../nodes/acl-report.ts';
-import { complaint, complaintsMax } from './proxy-reports.ts';
+import { outlierReport, outlierReportsMax } from './proxy-reports.ts';
 import type { Reporter } from './usage-keys.ts';
 
 /** Instances in one record. Those with requests come first. */
@@ -75,7 +75,7 @@ export const readerRecords = declareRecord({
     /** What it enforces, unless the record of its node says so. */
     acls: aclReport,
     /** The instances that fail for its proxy. */
-    complaints: field.optionalList(complaint, complaintsMax),
+    complaints: field.optionalList(outlierReport, outlierReportsMax),
     /** Its tasks that keep failing, unless the record of its node has them. */
     problems: field.optionalList(v.string()),
   }),

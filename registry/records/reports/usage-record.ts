@@ -40,8 +40,8 @@ const use = v.object({
 });
 export type Use = field.Value<typeof use>;
 export type Demand = Omit<Use, 'lastMs' | 'untilMs' | 'isOngoing'>;
-export type Way = Use['how'];
-export type Identity = NonNullable<Use['caller']>;
+export type LookupMethod = Use['how'];
+export type KnownCaller = NonNullable<Use['caller']>;
 
 const usage = v.object({
   /** The datacenter of the host. */

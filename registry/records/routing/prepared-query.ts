@@ -3,7 +3,8 @@
 
 import * as v from 'valibot';
 import { FieldProblem, JsonFields } from '../../../common/consul/json-fields.ts';
-import { checkedJson, isMapping, type Parsed } from '../../../common/runtime/json-in.ts';
+import { checkedJson, type Parsed } from '../../../common/runtime/json-in.ts';
+import { isMapping } from '../../../common/runtime/parsed-values.ts';
 import { parseDuration } from '../../../common/runtime/units.ts';
 import { declareRecord } from '../declaration.ts';
 import { untilDeleted } from '../lifetimes.ts';

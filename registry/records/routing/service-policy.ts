@@ -4,7 +4,7 @@
 import * as v from 'valibot';
 import * as field from '../../../common/records/fields.ts';
 import type { RecordOf } from '../../../common/records/record-keys.ts';
-import { isWholeIn } from '../../../common/runtime/json-in.ts';
+import { isWholeIn } from '../../../common/runtime/parsed-values.ts';
 import { declareRecord } from '../declaration.ts';
 import { untilDeleted } from '../lifetimes.ts';
 import { scriptWords, type Wording } from '../names/wording.ts';

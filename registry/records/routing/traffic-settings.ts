@@ -2,7 +2,7 @@
 // users write them and as they are stored. The rules of a service, the settings of a route and the
 // flags of a host are made from this table. Pure.
 
-import { isWholeIn } from '../../../common/runtime/json-in.ts';
+import { isWholeIn } from '../../../common/runtime/parsed-values.ts';
 import { formatDuration, parseDuration } from '../../../common/runtime/units.ts';
 
 export type Balance = 'round-robin' | 'least' | 'source' | `header:${string}`;

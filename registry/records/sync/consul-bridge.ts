@@ -84,7 +84,7 @@ export const drainReportRecords = syncRecords.part('NODE/drains/', {
   unreadable: 'empty',
 });
 export type DrainReport = RecordOf<typeof drainReportRecords>;
-export type Listing = NonNullable<DrainReport['listing']>;
+export type ConsulListing = NonNullable<DrainReport['listing']>;
 
 type Meta = Readonly<Record<string, string>> | null | undefined;
 
@@ -107,7 +107,7 @@ export function isExportOf(meta: Meta, syncNode: string, ids: readonly string[])
 }
 
 /** Identifies a service on a node, as Consul compares them. */
-export function placeOf(node: string, id: string): string {
+export function consulServiceKey(node: string, id: string): string {
   return foldedByConsul(`${node}\0${id}`);
 }
 

@@ -17,7 +17,7 @@ export interface LogEntry {
   readonly data: Buffer;
 }
 
-export interface HardState {
+export interface StoredHardState {
   readonly term: number;
   /** The member voted for in `term`; 0n if none. */
   readonly vote: bigint;
@@ -40,7 +40,7 @@ export interface LogPosition {
  */
 export interface LogAppend {
   readonly entries?: readonly LogEntry[];
-  readonly hardState?: HardState;
+  readonly hardState?: StoredHardState;
   /**
    * A snapshot installed from another member. It supersedes the entries up to `index`. Entries
    * after `index` are kept only if the log holds this exact (index, term); otherwise the log
@@ -49,4 +49,4 @@ export interface LogAppend {
   readonly snapshot?: LogPosition;
 }
 
-export const emptyHardState: HardState = { term: 0, vote: 0n, commit: 0 };
+export const emptyHardState: StoredHardState = { term: 0, vote: 0n, commit: 0 };

@@ -6,8 +6,7 @@
 // Worked example: base {0, 0}, entries 1:1 2:1 3:2 are the runs [{first 1, term 1}, {first 3, term
 // 2}], last {3, 2}.
 
-import type { HardState, LogEntry, LogPosition } from './log-entry.ts';
-import { emptyHardState } from './log-entry.ts';
+import { emptyHardState, type LogEntry, type LogPosition, type StoredHardState } from './log-entry.ts';
 
 interface TermRun {
   /**
@@ -21,7 +20,7 @@ interface TermRun {
 export class LogExtent {
   /** The entry before the first one held. */
   base: LogPosition;
-  hardState: HardState = emptyHardState;
+  hardState: StoredHardState = emptyHardState;
   #lastIndex: number;
   #runs: TermRun[] = [];
   /**
@@ -106,7 +105,7 @@ export class LogExtent {
    * Records a hard state. Returns null, or what is wrong: term and commit never decrease, and a
    * vote is final for its term.
    */
-  setHardState(next: HardState): string | null {
+  setHardState(next: StoredHardState): string | null {
     const now = this.hardState;
     if (!isCount(next.term) || !isCount(next.commit)) return `hard state of term ${next.term}, commit ${next.commit}`;
     if (next.vote < 0n || next.vote > 0xffffffffffffffffn) return `vote ${next.vote} is not a member id`;

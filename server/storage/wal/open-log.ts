@@ -10,16 +10,12 @@
 import { assert } from '../../../common/runtime/assert.ts';
 import { LogCorrupted, LogMissing } from './log-corrupted.ts';
 import type { LogDisk, LogDiskOperation } from './log-disk.ts';
-import type { HardState, LogEntry, LogPosition } from './log-entry.ts';
-import { emptyHardState } from './log-entry.ts';
+import { emptyHardState, type LogEntry, type LogPosition, type StoredHardState } from './log-entry.ts';
 import { LogExtent } from './log-extent.ts';
 import type { SegmentHeader } from './record.ts';
-import type { SegmentName } from './segment-file.ts';
-import { brokenSuffix, segmentsOf, temporarySegmentFile } from './segment-file.ts';
-import type { SegmentContent, SegmentRecord } from './segment-reader.ts';
-import { readSegment } from './segment-reader.ts';
-import type { LogOptions, Segment } from './write-ahead-log.ts';
-import { beginSegment, WriteAheadLog } from './write-ahead-log.ts';
+import { brokenSuffix, type SegmentName, segmentsOf, temporarySegmentFile } from './segment-file.ts';
+import { readSegment, type SegmentContent, type SegmentRecord } from './segment-reader.ts';
+import { beginSegment, type LogOptions, type Segment, WriteAheadLog } from './write-ahead-log.ts';
 
 export interface TornTail {
   readonly file: string;
@@ -32,7 +28,7 @@ export interface OpenedLog {
   readonly log: WriteAheadLog;
   /** The opaque bytes given to createLog. */
   readonly metadata: Buffer;
-  readonly hardState: HardState;
+  readonly hardState: StoredHardState;
   /** Contiguous, from base.index + 1. */
   readonly entries: LogEntry[];
   /**
@@ -56,7 +52,7 @@ export interface CreateLogOptions extends LogOptions {
    * The last entry before the log: {0, 0} unless the state machine starts from a restored snapshot.
    */
   readonly base?: LogPosition;
-  readonly hardState?: HardState;
+  readonly hardState?: StoredHardState;
 }
 
 /** Whether the directory has a log: if so, call openLog, otherwise createLog. */

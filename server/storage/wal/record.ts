@@ -19,7 +19,7 @@
 import { crc32 } from 'node:zlib';
 import { assert, unreachable } from '../../../common/runtime/assert.ts';
 import { writeSafeU64 } from '../keys.ts';
-import type { HardState, LogEntry, LogPosition } from './log-entry.ts';
+import type { LogEntry, LogPosition, StoredHardState } from './log-entry.ts';
 
 /** A segment's first record: identifies the file and where in the log it starts. */
 export interface SegmentHeader {
@@ -34,7 +34,7 @@ export interface SegmentHeader {
 
 export type LogRecord =
   | { readonly type: 'header'; readonly header: SegmentHeader }
-  | { readonly type: 'hardState'; readonly hardState: HardState }
+  | { readonly type: 'hardState'; readonly hardState: StoredHardState }
   | { readonly type: 'entry'; readonly entry: LogEntry }
   | { readonly type: 'snapshot'; readonly snapshot: LogPosition; readonly discards: boolean };
 

@@ -8,10 +8,11 @@
 // which is never cut off (Protocol-Aware Recovery, FAST '18).
 
 import { LogCorrupted } from './log-corrupted.ts';
-import type { LogRecord, RecordFrame } from './record.ts';
 import {
   claimedBytes,
   decodeRecord,
+  type LogRecord,
+  type RecordFrame,
   RecordUnreadable,
   readFrame,
   recordAlignment,

@@ -6,10 +6,9 @@
 
 import { assert } from '../../../common/runtime/assert.ts';
 import type { LogDisk, LogDiskOperation } from './log-disk.ts';
-import type { HardState, LogAppend, LogPosition } from './log-entry.ts';
+import type { LogAppend, LogPosition, StoredHardState } from './log-entry.ts';
 import type { LogExtent } from './log-extent.ts';
-import type { LogRecord, SegmentHeader } from './record.ts';
-import { encodeGroup, recordBytes } from './record.ts';
+import { encodeGroup, type LogRecord, recordBytes, type SegmentHeader } from './record.ts';
 import { segmentFile, temporarySegmentFile } from './segment-file.ts';
 
 export interface LogOptions {
@@ -59,7 +58,7 @@ interface QueuedAppend {
   readonly bytes: number;
   readonly highestIndex: number;
   /** The log's state after this append: the header of a segment that begins after it. */
-  readonly after: { readonly last: LogPosition; readonly hardState: HardState };
+  readonly after: { readonly last: LogPosition; readonly hardState: StoredHardState };
   readonly done: LogCallback;
 }
 
@@ -87,7 +86,7 @@ const pendingBytesMaxDefault = 512 * mebibyte;
  */
 export function beginSegment(
   header: SegmentHeader,
-  hardState: HardState,
+  hardState: StoredHardState,
   segmentBytes = segmentBytesDefault,
 ): { segment: Segment; operations: LogDiskOperation[] } {
   const { sequence, base } = header;

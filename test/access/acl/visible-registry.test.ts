@@ -17,7 +17,7 @@ import { VacancyFollower } from '../../../registry/overview/vacancy-follower.ts'
 import { aclRecords } from '../../../registry/records/access/acl-records.ts';
 import { joinTokenRecords } from '../../../registry/records/access/join-records.ts';
 import { noteRecords } from '../../../registry/records/journal/change-note.ts';
-import { kvRecords } from '../../../registry/records/kv/kv-layout.ts';
+import { kvRecords } from '../../../registry/records/kv/kv-records.ts';
 import { skydnsLayout } from '../../../registry/records/layouts/foreign-layouts.ts';
 import { recordKinds } from '../../../registry/records/record-kinds.ts';
 import { queryRecords } from '../../../registry/records/routing/prepared-query.ts';

@@ -11,8 +11,8 @@ import { sleep } from '../../../common/runtime/wait.ts';
 import type { Call } from '../../../common/wire/api/call.ts';
 import { apiError, deadlineExceeded } from '../../../common/wire/api/errors.ts';
 import { TransportError } from '../../../common/wire/grpc/transport-error.ts';
-import type { Reading } from '../../../registry/kv/kv-reads.ts';
-import { dataKey } from '../../../registry/records/kv/kv-layout.ts';
+import type { ReadOptions } from '../../../registry/kv/kv-reads.ts';
+import { dataKey } from '../../../registry/records/kv/kv-records.ts';
 import { KvAgents, operation } from '../kv/kv-agents.ts';
 
 function serving(t: ExecutionContext) {
@@ -28,7 +28,7 @@ function serving(t: ExecutionContext) {
     const state = { caller: { indexOf: ({ index }: { index: number }) => index } };
     const context = { path: `/v1/kv/${key}`, query, req: { headers: {}, socket: {} }, res, state };
     const isTree = key.endsWith('/');
-    const read = (reading: Reading): Promise<KvEntries> =>
+    const read = (reading: ReadOptions): Promise<KvEntries> =>
       isTree ? kv.store.tree(key, reading) : kv.store.key(key, reading);
     const { ageMs, answer, index } = await waits.answer(context as never, {
       key: dataKey(key),

@@ -4,10 +4,11 @@
 import test from 'ava';
 import { stringify } from 'yaml';
 import { readConsulRegistration } from '../../../agent/definitions/consul-registration.ts';
-import { FieldReader, isMapping, type Problem } from '../../../agent/definitions/field-reader.ts';
+import { FieldReader, type Problem } from '../../../agent/definitions/field-reader.ts';
 import { parseDefinitions } from '../../../agent/definitions/parse-definitions.ts';
 import { readRegisteredCheck } from '../../../agent/definitions/registered-check.ts';
 import { readExternalRegistration, readExternalRemoval } from '../../../agent/external/read-external.ts';
+import { isMapping } from '../../../common/runtime/parsed-values.ts';
 import { serving, whileTimePasses } from '../api/serving-agent.ts';
 
 type Fields = Readonly<Record<string, unknown>>;

@@ -8,7 +8,8 @@ import { instanceRecord } from '../../../agent/state/desired-records.ts';
 import { restore } from '../../../agent/state/restore.ts';
 import { entryKey } from '../../../agent/store/registration-store.ts';
 import type { Instance } from '../../../registry/records/instances/instance.ts';
-import { namedProtocol, portViews } from '../../../registry/records/instances/named-ports.ts';
+import { namedProtocol } from '../../../registry/records/instances/named-ports.ts';
+import { portViews } from '../../../registry/records/instances/port-views.ts';
 import { parseInstance } from '../../../registry/records/layouts/key-layout.ts';
 
 const defaults = { node: 'a' };

@@ -5,7 +5,7 @@ import { FollowedEvents } from '../../../agent/events/followed-events.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { readTree } from '../../../registry/kv/kv-reads.ts';
-import { eventRecords } from '../../../registry/records/kv/kv-layout.ts';
+import { eventRecords } from '../../../registry/records/kv/kv-records.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { dataKey } from '../../../registry/records/kv/kv-layout.ts';
+import { dataKey } from '../../../registry/records/kv/kv-records.ts';
 import { KvAgents } from './kv-agents.ts';
 
 const tree = { key: dataKey('t/'), isTree: true };

@@ -5,7 +5,7 @@ import type { ConsulKv } from '../../../agent/kv/consul-kv.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { EventEventType } from '../../../common/wire/api/generated/messages.ts';
 import { readStoredValue } from '../../../registry/records/kv/kv-entry.ts';
-import { dataKey, delayKey, kvRecords, sessionRecords } from '../../../registry/records/kv/kv-layout.ts';
+import { dataKey, delayKey, kvRecords, sessionRecords } from '../../../registry/records/kv/kv-records.ts';
 import { KvAgents, operation } from './kv-agents.ts';
 
 test('of two sessions that lock a key through two agents at once, one gets it', async (t) => {

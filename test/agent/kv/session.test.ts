@@ -1,6 +1,6 @@
 import test from 'ava';
 import { isKeptByAgent, leaseTtlMs, readSettings } from '../../../agent/kv/session.ts';
-import type { SessionSettings } from '../../../registry/records/kv/kv-layout.ts';
+import type { SessionSettings } from '../../../registry/records/kv/kv-records.ts';
 
 function settings(body: object): SessionSettings {
   const read = readSettings(body, 'host-a');

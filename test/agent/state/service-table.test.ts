@@ -1,6 +1,5 @@
 import test from 'ava';
-import type { ProbeResult } from '../../../agent/checks/probe.ts';
-import { probeResult } from '../../../agent/checks/probe.ts';
+import { type ProbeResult, probeResult } from '../../../agent/checks/probe.ts';
 import { ProbeGate } from '../../../agent/checks/probe-gate.ts';
 import { parseDefinitions } from '../../../agent/definitions/parse-definitions.ts';
 import { ServiceTable, type ServiceTableOptions } from '../../../agent/state/service-table.ts';

@@ -11,7 +11,7 @@ import { methods } from '../../../common/wire/api/generated/service.ts';
 import { decode, encode } from '../../../common/wire/protobuf/codec.ts';
 import { spreadMs as complaintSpreadMs } from '../../../proxy/reports/complaints.ts';
 import { jitterMsFor } from '../../../registry/records/keeper/keeper-keys.ts';
-import { hostComplaints } from '../../../registry/usage/troubles.ts';
+import { hostOutliers } from '../../../registry/usage/troubles.ts';
 import { readWellKnown } from '../../../registry/usage/well-known.ts';
 import { hostAddress, type Identity } from './layout.ts';
 import { type ChannelOwner, LightChannel, retryMs } from './light-channel.ts';
@@ -130,7 +130,7 @@ export class LightClient implements ChannelOwner, WatchListener {
   /** Asks as a host of a large fleet does. The recorded host was in a small one. */
   async #isWellKnown(step: Step): Promise<boolean> {
     if (step.head.path !== methods.put.path) return false;
-    const complaints = hostComplaints(KeyValue.create(decode(methods.put.request, this.bodyOf(step))))?.complaints;
+    const complaints = hostOutliers(KeyValue.create(decode(methods.put.request, this.bodyOf(step))))?.complaints;
     if (complaints === undefined) return false;
     const read = this.#options.script.start.find(({ head, isWrite }) => head.path === methods.txn.path && isWrite)!;
     const txn = async (request: TxnRequest) =>

@@ -10,7 +10,7 @@ import { RangeRequest, WatchCreateRequestFilterType } from '../../../common/wire
 import { instanceRecords } from '../../../registry/records/instances/instance-value.ts';
 import { keeperRecord } from '../../../registry/records/keeper/keeper-keys.ts';
 import { readerRecords } from '../../../registry/records/reports/reader-record.ts';
-import { hostComplaints } from '../../../registry/usage/troubles.ts';
+import { hostOutliers } from '../../../registry/usage/troubles.ts';
 import type { Cleanup } from '../cleanup.ts';
 import { type Access, environment, openCluster } from './access.ts';
 import { nodeName, serviceName } from './layout.ts';
@@ -80,7 +80,7 @@ export class StoreObserver {
     // In pages, as commands do. One answer would have 40 MB, and count as the member's memory.
     const read = (request: RangeRequest) => this.#client.range(request, outgoingCall({ timeoutMs }));
     await eachKey(read, { ...readerRecords.range, limit: 250 }, (kv) => {
-      if (hostComplaints(kv)) length++;
+      if (hostOutliers(kv)) length++;
     });
     return length;
   }

@@ -2,7 +2,7 @@
 
 import { createServer } from 'node:http';
 import type { ExecutionContext } from 'ava';
-import { dataKey, kvRecords, sessionKey } from '../../../registry/records/kv/kv-layout.ts';
+import { dataKey, kvRecords, sessionKey } from '../../../registry/records/kv/kv-records.ts';
 import { keysCopiedRecords } from '../../../registry/records/sync/consul-bridge.ts';
 import { freePort } from '../../harness/free-ports.ts';
 import { execute, memoryDirectory, startRollcall } from '../../harness/rollcall.ts';

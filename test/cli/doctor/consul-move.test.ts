@@ -1,4 +1,4 @@
-import { lockKey } from '../../../registry/records/kv/kv-layout.ts';
+import { lockKey } from '../../../registry/records/kv/kv-records.ts';
 import { nodeKey } from '../../../registry/records/layouts/key-layout.ts';
 import { leaseRecordKey, leaseRecords } from '../../../registry/records/leases/lease-record.ts';
 import { bridgeSource, handOverPrefix } from '../../../registry/records/sync/consul-bridge.ts';

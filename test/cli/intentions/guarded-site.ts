@@ -1,7 +1,7 @@
 // A real core node with the records that guarded hosts would write. `db` runs on db-1. On app-1, the user
 // 1000 is the caller `billing`, and all of app-2 is the caller `report`. Every address is on loopback.
 
-import type { GuardReport, Sighting } from '../../../registry/records/intentions/guard-records.ts';
+import type { DeniedCaller, GuardReport } from '../../../registry/records/intentions/guard-records.ts';
 import { freePorts } from '../../harness/free-ports.ts';
 import { foundCluster } from '../../harness/joined-cluster.ts';
 import type { Scope } from '../../harness/rollcall.ts';
@@ -14,7 +14,7 @@ export const confirmed = (revision = latest, gaps: string[] = []) => [
   { service: 'db', revision, callersRevision: latest, gaps },
 ];
 
-export function sighting(kind: Sighting['kind'], who: string, name = ''): Sighting {
+export function sighting(kind: DeniedCaller['kind'], who: string, name = ''): DeniedCaller {
   return { service: 'db', kind, who, name, callers: [], wasRefused: false, lastMs: Date.now() };
 }
 

@@ -6,7 +6,7 @@ import { offlineWarning } from '../../../cli/restore/acl-mode.ts';
 import { decide, restoredValue, savedState } from '../../../cli/restore/key-rules.ts';
 import { aclVersionRecord } from '../../../registry/records/access/acl-records.ts';
 import { readStoredValue, storedValue } from '../../../registry/records/kv/kv-entry.ts';
-import { kvRecords } from '../../../registry/records/kv/kv-layout.ts';
+import { kvRecords } from '../../../registry/records/kv/kv-records.ts';
 import { holderRows, modeRow } from '../../access/acl/records.ts';
 import { rollcallEndpoint } from '../../harness/endpoints.ts';
 import { runToEnd } from '../verb-run.ts';

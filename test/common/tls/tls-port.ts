@@ -2,8 +2,7 @@
 
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import type { ExecutionContext } from 'ava';
-import type { LogFields, Logger } from '../../../common/log.ts';
-import { silentLogger } from '../../../common/log.ts';
+import { type LogFields, type Logger, silentLogger } from '../../../common/log.ts';
 import type { ServeServiceOptions } from '../../../common/port/serve/serve-service.ts';
 import { type ListenerTlsValues, readServerTls } from '../../../common/tls/server-tls.ts';
 import type { CertificateFiles } from '../../harness/certificates.ts';

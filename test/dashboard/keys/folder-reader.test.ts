@@ -5,7 +5,7 @@ import { TxnRequest } from '../../../common/wire/api/generated/messages.ts';
 import { put } from '../../../common/wire/api/txn.ts';
 import type { Part } from '../../../dashboard/keys/folder-messages.ts';
 import { readFolder, readNamed, searchedMax, searchKeys } from '../../../dashboard/keys/folder-reader.ts';
-import { kvRecords } from '../../../registry/records/kv/kv-layout.ts';
+import { kvRecords } from '../../../registry/records/kv/kv-records.ts';
 import { keyName } from '../../../ui/model/key-ids.ts';
 import { TestNode, testCall } from '../../harness/test-node.ts';
 

@@ -10,7 +10,7 @@ import { entryBytesMax } from '../../../dashboard/keys/key-messages.ts';
 import { readKey } from '../../../dashboard/keys/key-reader.ts';
 import { editsMax, entryEditRecords, plainEditRecords } from '../../../registry/records/kv/history-records.ts';
 import { readStoredValue, storedValue } from '../../../registry/records/kv/kv-entry.ts';
-import { dataKey, lockKey } from '../../../registry/records/kv/kv-layout.ts';
+import { dataKey, lockKey } from '../../../registry/records/kv/kv-records.ts';
 import { recordKinds } from '../../../registry/records/record-kinds.ts';
 import { TestNode, testCall } from '../../harness/test-node.ts';
 

@@ -3,7 +3,7 @@
 import test from 'ava';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { lookIdleMs, TrafficLooks } from '../../../dashboard/usage/traffic-looks.ts';
-import { lookedAtMax, subscriptionRecords } from '../../../registry/records/reports/proxy-reports.ts';
+import { subscribedServicesMax, subscriptionRecords } from '../../../registry/records/reports/proxy-reports.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { shop, trafficKeys } from '../../ui/used-site.ts';
@@ -45,11 +45,11 @@ test('nothing is written for a service that no host proxies', async (t) => {
 
 test('beyond the limit, a page gets the reason', async (t) => {
   const { clock, looks, ask, open } = start();
-  for (let index = 0; index < lookedAtMax; index++) ask(`svc-${index}`);
+  for (let index = 0; index < subscribedServicesMax; index++) ask(`svc-${index}`);
   t.regex(ask('cart').problem!, /already show the traffic of 20 services/);
   t.is(ask('svc-0').problem, undefined);
   await clock.runFor(100);
-  t.is(open(), lookedAtMax);
+  t.is(open(), subscribedServicesMax);
   looks.close();
   await clock.runFor(100);
   t.is(open(), 0);

@@ -12,8 +12,8 @@ import { Verdicts } from '../../../network/intentions/verdict.ts';
 import {
   callerKey,
   callerRecords,
+  endpointKey,
   guardReportRecords,
-  placeKey,
 } from '../../../registry/records/intentions/guard-records.ts';
 import { IntentionTable } from '../../../registry/records/intentions/intention-table.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
@@ -40,7 +40,7 @@ class Machine {
   static async calling(users) {
     const machine = new Machine();
     machine.allow(['billing']);
-    await machine.ask(put(placeKey('db', 'data', place), ''));
+    await machine.ask(put(endpointKey('db', 'data', place), ''));
     await machine.restart(users);
     return machine;
   }
@@ -130,7 +130,7 @@ test('a caller stays the whole machine until the guard filters its programs', as
 test('a place that vanishes is filtered until the host can read the intentions', async (t) => {
   const machine = await Machine.calling([billing]);
   machine.home.freshness = 'stale';
-  await machine.ask(remove(placeKey('db', 'data', place)));
+  await machine.ask(remove(endpointKey('db', 'data', place)));
   await machine.settle();
   t.deepEqual(machine.admitted, [billing]);
   machine.home.freshness = 'live';

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { containerGaps } from '../../../network/intentions/gaps.ts';
-import { lostPlaces } from '../../../network/intentions/known-services.ts';
+import { lostEndpoints } from '../../../network/intentions/known-services.ts';
 import { type KnownService, type MachineFacts, makePlan } from '../../../network/intentions/make-plan.ts';
 import { checkedPlan, type Sender, tokenOf } from '../../../network/intentions/plan.ts';
 import { nextClaims, type Offer } from '../../../network/intentions/port-claims.ts';
@@ -139,11 +139,11 @@ test('a place that a restore has lost is filtered until it returns, or for ten m
   const place = { address: '10.0.0.5', port: 5432, node: 'late', revision: 9 };
   const before = { calledBy: 'programs', clusterId: 'a', places: [place] };
   const restored = { clusterId: 'b', places: [] };
-  t.deepEqual(lostPlaces(before, { ...restored, clusterId: 'a' }, 0), [], 'its host has deleted it');
-  const after = { ...before, ...restored, places: lostPlaces(before, restored, 0) };
-  t.like(lostPlaces(after, restored, 599_000), [{ address: '10.0.0.5', port: 5432, revision: 0 }]);
-  t.deepEqual(lostPlaces(after, restored, 600_000), []);
-  t.deepEqual(lostPlaces(after, { ...restored, places: [place] }, 1), []);
+  t.deepEqual(lostEndpoints(before, { ...restored, clusterId: 'a' }, 0), [], 'its host has deleted it');
+  const after = { ...before, ...restored, places: lostEndpoints(before, restored, 0) };
+  t.like(lostEndpoints(after, restored, 599_000), [{ address: '10.0.0.5', port: 5432, revision: 0 }]);
+  t.deepEqual(lostEndpoints(after, restored, 600_000), []);
+  t.deepEqual(lostEndpoints(after, { ...restored, places: [place] }, 1), []);
 });
 
 const placeAt = (address, more = {}) => ({ node: 'a', address, port: 5432, revision: 7, ...more });

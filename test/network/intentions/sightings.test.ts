@@ -1,14 +1,14 @@
 import test from 'ava';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
-import { Sightings } from '../../../network/intentions/sightings.ts';
-import { sightingKeptMs } from '../../../registry/records/intentions/guard-records.ts';
+import { DeniedCallers } from '../../../network/intentions/denied-callers.ts';
+import { deniedKeptMs } from '../../../registry/records/intentions/guard-records.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 function opened() {
   const lines: string[] = [];
   const log = { ...silentLogger, warn: (line: string) => void lines.push(line) };
-  const sightings = new Sightings({ clock: new SimulatedClock(), log, random: seededRandom(1) });
+  const sightings = new DeniedCallers({ clock: new SimulatedClock(), log, random: seededRandom(1) });
   const see = (service: string, user: number, lastMs = 0): boolean =>
     sightings.add({ service, kind: 'user', who: String(user), name: '', callers: [], wasRefused: true, lastMs });
   return { lines, see, sightings };
@@ -28,7 +28,7 @@ test('a flood of refused callers costs bounded entries and lines, and leaves roo
 test('a sighting ends a day after its last time, or with its intention', (t) => {
   const { see, sightings } = opened();
   t.deepEqual([see('db', 1), see('db', 2), see('db', 2, 5), see('web', 3, 5)], [true, true, false, true]);
-  sightings.sweep(sightingKeptMs, (service) => service === 'db');
+  sightings.sweep(deniedKeptMs, (service) => service === 'db');
   t.deepEqual(
     sightings.all.map(({ who }) => who),
     ['2'],

@@ -1,6 +1,5 @@
 import test from 'ava';
-import type { VirtualRange } from '../../../network/virtual/range.ts';
-import { parseRange } from '../../../network/virtual/range.ts';
+import { parseRange, type VirtualRange } from '../../../network/virtual/range.ts';
 
 test('a range keeps its first and last address for the proxy, and knows every spelling of the others', (t) => {
   const range = parseRange('198.18.0.0/16') as VirtualRange;

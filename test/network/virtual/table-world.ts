@@ -1,11 +1,9 @@
 // The two files of an address table, in memory: they can be full, be lost, and lose their process
 // in the middle of a write.
 
-import type { AddressFile } from '../../../network/virtual/address-table.ts';
-import { AddressTable } from '../../../network/virtual/address-table.ts';
+import { type AddressFile, AddressTable } from '../../../network/virtual/address-table.ts';
 import type { Standing } from '../../../network/virtual/name-standing.ts';
-import type { VirtualRange } from '../../../network/virtual/range.ts';
-import { parseRange } from '../../../network/virtual/range.ts';
+import { parseRange, type VirtualRange } from '../../../network/virtual/range.ts';
 import type { VirtualName } from '../../../network/virtual/virtual-name.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

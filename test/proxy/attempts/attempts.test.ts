@@ -4,8 +4,8 @@ import test from 'ava';
 import { Gate } from '../../../network/intentions/gate.ts';
 import { emptyPlan } from '../../../network/intentions/plan.ts';
 import type { AccessRecord } from '../../../proxy/access-log.ts';
+import type { Attempt } from '../../../proxy/attempts/attempt.ts';
 import { Attempts } from '../../../proxy/attempts/attempts.ts';
-import type { Leg } from '../../../proxy/attempts/leg.ts';
 import type { Limits } from '../../../proxy/attempts/limits.ts';
 import type { Failure, Repeat } from '../../../proxy/attempts/work.ts';
 import fc from '../../harness/fast-check.ts';
@@ -17,8 +17,8 @@ const ranked = { 'web/a': { priority: 1 }, 'web/b': { priority: 2 }, 'web/c': { 
 
 interface Started {
   readonly attempts: Attempts;
-  readonly legs: Leg[];
-  readonly cancelled: Leg[];
+  readonly opened: Attempt[];
+  readonly cancelled: Attempt[];
   readonly lines: AccessRecord[];
   failure?: Failure;
 }
@@ -31,12 +31,12 @@ function start(registry: Registry, repeat: Repeat, limits: Partial<Limits> = {},
     isRequest: true,
     isClientsTurn: false,
     repeat,
-    open(leg: Leg) {
-      started.legs.push(leg);
-      leg.onCancel(() => void started.cancelled.push(leg));
+    open(attempt: Attempt) {
+      started.opened.push(attempt);
+      attempt.onCancel(() => void started.cancelled.push(attempt));
       if (!isAccepted) return;
-      leg.connected();
-      leg.sent(1);
+      attempt.connected();
+      attempt.sent(1);
     },
     abort(failure: Failure) {
       started.failure = failure;
@@ -46,7 +46,7 @@ function start(registry: Registry, repeat: Repeat, limits: Partial<Limits> = {},
   };
   const plan = { target: { service: 'web' }, limits: { ...defaults, ...limits } };
   const attempts = new Attempts({ balancer, clock, accessLog }, work, plan);
-  const started: Started = { attempts, legs: [], cancelled: [], lines: [] };
+  const started: Started = { attempts, opened: [], cancelled: [], lines: [] };
   attempts.start();
   return started;
 }
@@ -58,7 +58,7 @@ function registryOf(instances: Record<string, Registered>, isFrozen = false): Re
   return registry;
 }
 
-const idsOf = (legs: readonly Leg[]): string => legs.map(({ attempt }) => attempt!.instance.id).join('');
+const idsOf = (opened: readonly Attempt[]): string => opened.map(({ assignment }) => assignment!.instance.id).join('');
 
 /** `web` has `a` and `b` here, and fails over to `c` in dc2. */
 function withStandIn(answers) {
@@ -76,9 +76,9 @@ function withStandIn(answers) {
   const work = {
     isRequest: true,
     repeat: 'safe',
-    open(leg: Leg) {
-      world.outcome = idsOf([leg]);
-      leg.connected();
+    open(attempt: Attempt) {
+      world.outcome = idsOf([attempt]);
+      attempt.connected();
     },
     abort: ({ kind }) => Object.assign(world, { outcome: kind }),
     ended() {},
@@ -136,9 +136,9 @@ test('what is repeated depends on the work and on how its instance has failed', 
   } as const;
   for (const repeat of ['safe', 'idempotent', 'unprocessed', 'never'] as const) {
     for (const loss of ['broken', 'timeout', 'stale', 'declined'] as const) {
-      const { legs } = start(registryOf(ranked), repeat);
-      legs[0]!.lost(loss, loss);
-      t.is(idsOf(legs), expected[repeat][loss], `${repeat}, ${loss}`);
+      const { opened } = start(registryOf(ranked), repeat);
+      opened[0]!.lost(loss, loss);
+      t.is(idsOf(opened), expected[repeat][loss], `${repeat}, ${loss}`);
     }
   }
 });
@@ -153,23 +153,23 @@ test('whatever happens, work is delivered twice at most, ends once, and leaves n
   fc.assert(
     fc.property(steps, repeats, fc.constantFrom(0, 200), (steps, repeat, hedgeMs) => {
       const registry = registryOf(Object.fromEntries([...'abcdef'].map((id) => [`web/${id}`, {}])));
-      const { attempts, legs, cancelled, lines } = start(registry, repeat, { hedgeMs, responseMs: 2_000 }, false);
+      const { attempts, opened, cancelled, lines } = start(registry, repeat, { hedgeMs, responseMs: 2_000 }, false);
       let declined = 0;
       for (const { kind, which } of steps) {
-        const open = legs.filter((leg) => !cancelled.includes(leg));
+        const open = opened.filter((attempt) => !cancelled.includes(attempt));
         t.true(open.length <= (hedgeMs > 0 && repeat === 'safe' ? 2 : 1));
-        const leg = open[which % open.length];
-        if (leg === undefined) break;
+        const attempt = open[which % open.length];
+        if (attempt === undefined) break;
         if (kind === 'wait') registry.clock.advance(700);
-        else if (kind === 'connect') leg.connected();
-        else if (kind !== 'answer') leg.lost(kind, kind);
-        else if (leg.isConnected) leg.answered();
-        if (kind === 'declined' && leg.isConnected) declined++;
+        else if (kind === 'connect') attempt.connected();
+        else if (kind !== 'answer') attempt.lost(kind, kind);
+        else if (attempt.isConnected) attempt.answered();
+        if (kind === 'declined' && attempt.isConnected) declined++;
       }
       attempts.finish();
-      const deliveries = legs.filter(({ isConnected }) => isConnected).length - declined;
+      const deliveries = opened.filter(({ isConnected }) => isConnected).length - declined;
       t.true(deliveries <= (repeat === 'unprocessed' ? 1 : 2));
-      t.is(cancelled.length, legs.length);
+      t.is(cancelled.length, opened.length);
       t.is(lines.length, 1);
       const [service] = registry.balancer.services();
       t.deepEqual([service!.open, ...new Set(Array.from(service!.loads(), ({ requests }) => requests))], [0, 0]);
@@ -182,13 +182,13 @@ test('a service that breaks every request gets few of them twice, and refusals c
   const registry = registryOf({ 'web/a': {}, 'web/b': {}, 'web/c': {} });
   let deliveries = 0;
   for (let count = 0; count < 1_000; count++) {
-    const { legs } = start(registry, 'safe');
-    for (const leg of legs) leg.lost('broken', 'reset');
-    deliveries += legs.length;
+    const { opened } = start(registry, 'safe');
+    for (const attempt of opened) attempt.lost('broken', 'reset');
+    deliveries += opened.length;
   }
   t.true(deliveries <= 1_120, `${deliveries}`);
-  const { legs, lines } = start(registry, 'unprocessed', {}, false);
-  for (const leg of legs) leg.lost('broken', 'refused');
+  const { opened, lines } = start(registry, 'unprocessed', {}, false);
+  for (const attempt of opened) attempt.lost('broken', 'refused');
   t.like(lines[0], { attempts: 3, problem: 'no instance: unreachable: refused' });
 });
 
@@ -198,10 +198,10 @@ test('only safe work is hedged, on one more instance, and the first answer wins'
   const others = [start(registry, 'safe'), start(registry, 'idempotent', { hedgeMs: 100 })];
   await registry.clock.runFor(minuteMs);
   t.deepEqual(
-    [hedged, ...others].map(({ legs }) => idsOf(legs)),
+    [hedged, ...others].map(({ opened }) => idsOf(opened)),
     ['ab', 'a', 'a'],
   );
-  hedged.legs[0]!.answered();
+  hedged.opened[0]!.answered();
   t.is(idsOf(hedged.cancelled), 'b');
 });
 
@@ -221,13 +221,13 @@ test('a frozen instance gets no clients while there are others, and loses those 
     Started,
     Started,
   ];
-  for (const { legs } of [waiting, quiet]) {
-    legs[0]!.answered();
-    legs[0]!.received(1);
+  for (const { opened } of [waiting, quiet]) {
+    opened[0]!.answered();
+    opened[0]!.received(1);
   }
   await registry.clock.runFor(10 * minuteMs);
   t.deepEqual(registry.ids(1), ['a']);
-  waiting.legs[0]!.sent(1);
+  waiting.opened[0]!.sent(1);
   await registry.clock.runFor(4_000);
   t.deepEqual(registry.ids(2), ['b', 'b']);
   await registry.clock.runFor(50_000);
@@ -243,9 +243,9 @@ test('a frozen instance gets no clients while there are others, and loses those 
 
 test('an instance that answers clients is not frozen, although it ignores probes', async (t) => {
   const registry = registryOf(ranked, true);
-  const { legs } = start(registry, 'safe');
+  const { opened } = start(registry, 'safe');
   await registry.clock.runFor(5_000);
-  legs[0]!.received(1);
+  opened[0]!.received(1);
   await registry.clock.runFor(minuteMs);
   t.deepEqual(registry.ids(1), ['a']);
 });
@@ -255,11 +255,11 @@ test('a safe request leaves an instance only if that is frozen and has failed it
     const registry = registryOf(ranked, isFrozen);
     const all = (['safe', 'idempotent'] as const).map((repeat) => start(registry, repeat, { responseMs: minuteMs }));
     await registry.clock.runFor(10_000);
-    t.is(idsOf(all[0]!.legs), 'a');
+    t.is(idsOf(all[0]!.opened), 'a');
     registry.set({ ...ranked, 'web/a': { status: 'critical' } });
     await registry.clock.runFor(10_000);
     t.deepEqual(
-      all.map(({ legs }) => idsOf(legs)),
+      all.map(({ opened }) => idsOf(opened)),
       [isFrozen ? 'ab' : 'a', 'a'],
     );
   }
@@ -281,7 +281,7 @@ test('a connection ends when its instance has not matched for the whole limit', 
 test('a lack of descriptors is no evidence against an instance, and the client learns of the limit', (t) => {
   const registry = registryOf(ranked);
   const started = start(registry, 'safe', {}, false);
-  for (const leg of started.legs) leg.failed(Object.assign(new Error('connect EMFILE'), { code: 'EMFILE' }));
+  for (const attempt of started.opened) attempt.failed(Object.assign(new Error('connect EMFILE'), { code: 'EMFILE' }));
   t.deepEqual(started.failure, { kind: 'full', cause: 'connect EMFILE' });
   t.deepEqual(registry.log.of('warn', 'cannot reach an instance: using the others'), []);
   t.deepEqual(registry.ids(1), ['a']);
@@ -291,9 +291,9 @@ test('a hedge that gives up its place while it connects is no evidence against i
   const registry = registryOf(ranked);
   registry.setRules({ web: { maxConnections: 2 } });
   const hedged = start(registry, 'safe', { hedgeMs: 100 }, false);
-  hedged.legs[0]!.connected();
+  hedged.opened[0]!.connected();
   await registry.clock.runFor(200);
-  t.is(idsOf(start(registry, 'unprocessed').legs), 'a');
+  t.is(idsOf(start(registry, 'unprocessed').opened), 'a');
   t.is(idsOf(hedged.cancelled), 'b');
-  t.is(hedged.legs[1]!.attempt!.load.failed, 0);
+  t.is(hedged.opened[1]!.assignment!.load.failed, 0);
 });

@@ -1,8 +1,8 @@
 // The time limits on a simulated clock. The test plays the protocol and the kernel.
 
 import test from 'ava';
+import type { Attempt } from '../../../proxy/attempts/attempt.ts';
 import { Attempts } from '../../../proxy/attempts/attempts.ts';
-import type { Leg } from '../../../proxy/attempts/leg.ts';
 import { type Limits, limitsFor } from '../../../proxy/attempts/limits.ts';
 import type { Failure, Repeat } from '../../../proxy/attempts/work.ts';
 import { patientClientsMax } from '../../../proxy/balance/room-queues.ts';
@@ -24,7 +24,12 @@ function world(instances: Record<string, Registered>, isFrozen = false) {
   registry.set(instances);
   const { balancer, clock } = registry;
   const start = (settings = '', repeat: Repeat = 'unprocessed', limits?: Limits) => {
-    const client = { legs: [] as Leg[], failure: undefined as Failure | undefined, accepted: 0, awaySinceMs: Infinity };
+    const client = {
+      opened: [] as Attempt[],
+      failure: undefined as Failure | undefined,
+      accepted: 0,
+      awaySinceMs: Infinity,
+    };
     const linkState = () => ({
       awayMs: Math.max(0, clock.monotonicMs() - client.awaySinceMs),
       bytesAccepted: client.accepted,
@@ -34,9 +39,9 @@ function world(instances: Record<string, Registered>, isFrozen = false) {
       isRequest: repeat === 'safe',
       isClientsTurn: false,
       repeat,
-      open(leg: Leg) {
-        leg.use(link);
-        client.legs.push(leg);
+      open(attempt: Attempt) {
+        attempt.use(link);
+        client.opened.push(attempt);
       },
       abort: (failure: Failure) => void Object.assign(client, { failure }),
       ended() {},
@@ -53,23 +58,23 @@ function world(instances: Record<string, Registered>, isFrozen = false) {
   /** A connection whose instance has greeted it. */
   const join = (settings = '') => {
     const client = start(settings);
-    const leg = client.legs[0]!;
-    leg.connected();
-    leg.answered();
-    leg.received(1);
-    leg.judged(undefined);
-    return Object.assign(client, { leg });
+    const attempt = client.opened[0]!;
+    attempt.connected();
+    attempt.answered();
+    attempt.received(1);
+    attempt.judged(undefined);
+    return Object.assign(client, { attempt });
   };
   return { clock, join, probesAtMs, registry, start };
 }
 
-const idsOf = (legs: readonly Leg[]): string => legs.map(({ attempt }) => attempt!.instance.id).join('');
+const idsOf = (opened: readonly Attempt[]): string => opened.map(({ assignment }) => assignment!.instance.id).join('');
 
 test('the last candidate gets as long as TCP gives it, unless the route has a limit', async (t) => {
   const { clock, start } = world(ranked);
   const [patient, limited] = [start(), start('connect-timeout=3s')];
   await clock.runFor(127_000);
-  t.deepEqual([idsOf(patient.legs), patient.failure], ['ab', undefined]);
+  t.deepEqual([idsOf(patient.opened), patient.failure], ['ab', undefined]);
   t.is(limited.failure?.cause, 'no connection within 3s');
   await clock.runFor(3 * minuteMs);
   t.is(patient.failure?.kind, 'no instance');
@@ -79,9 +84,9 @@ test('an instance that was only slow is the last candidate when the others refus
   const { clock, start } = world(ranked);
   const client = start();
   await clock.runFor(3_000);
-  client.legs[1]!.lost('broken', 'refused');
+  client.opened[1]!.lost('broken', 'refused');
   await clock.runFor(minuteMs);
-  t.deepEqual([idsOf(client.legs), client.failure], ['aba', undefined]);
+  t.deepEqual([idsOf(client.opened), client.failure], ['aba', undefined]);
 });
 
 test('a client of a slow last candidate takes a new instance, and fails when the candidate is down', async (t) => {
@@ -90,7 +95,7 @@ test('a client of a slow last candidate takes a new instance, and fails when the
   await clock.runFor(10_000);
   registry.set(ranked);
   await clock.runFor(5_000);
-  t.is(idsOf(client.legs), 'ab');
+  t.is(idsOf(client.opened), 'ab');
   registry.set({});
   await clock.runFor(1_000);
   t.is(client.failure?.kind, 'no instance');
@@ -99,7 +104,7 @@ test('a client of a slow last candidate takes a new instance, and fails when the
 test('a busy server loses no client by default, even if it fails its checks', async (t) => {
   const { clock, join, registry } = world({ 'web/a': {} }, true);
   const client = join();
-  client.leg.sent(1);
+  client.attempt.sent(1);
   registry.set({ 'web/a': { status: 'critical' } });
   await clock.runFor(60 * minuteMs);
   t.is(client.failure, undefined);
@@ -108,7 +113,7 @@ test('a busy server loses no client by default, even if it fails its checks', as
 test('bytes that the instance accepts keep a connection within its frozen-timeout', async (t) => {
   const { clock, join, probesAtMs } = world({ 'web/a': {} }, true);
   const client = join('frozen-timeout=5s');
-  client.leg.sent(1_000_000);
+  client.attempt.sent(1_000_000);
   for (let second = 0; second < 100; second++) {
     client.accepted += 10;
     await clock.runFor(1_000);
@@ -122,7 +127,7 @@ test('a machine that is away loses its connections only when the registry says s
   const ended = async (before: object, after: Record<string, Registered>, isWaiting: boolean): Promise<number> => {
     const { clock, join, registry } = world({ 'web/a': before }, true);
     const client = join();
-    if (isWaiting) client.leg.sent(1);
+    if (isWaiting) client.attempt.sent(1);
     client.awaySinceMs = clock.monotonicMs();
     registry.set(after);
     for (let minutes = 1; minutes <= 14; minutes++) {
@@ -144,7 +149,7 @@ test("an instance that ignores its client's keepalive counts as a silent machine
     const { clock, join, registry } = world({ 'web/a': {} });
     const client = join();
     Object.assign(client.link, { askServer: () => false, isAsked });
-    if (hasKeepalive) client.leg.askServer();
+    if (hasKeepalive) client.attempt.askServer();
     registry.set({ 'web/a': { status } });
     await clock.runFor(withinMs);
     return client.failure !== undefined;
@@ -158,7 +163,7 @@ test("an instance that ignores its client's keepalive counts as a silent machine
 test('a deregistered instance keeps its connections while its machine answers', async (t) => {
   const { clock, join, registry } = world({ 'web/a': {} });
   const client = join();
-  client.leg.sent(1);
+  client.attempt.sent(1);
   registry.set({});
   await clock.runFor(60 * minuteMs);
   t.is(client.failure, undefined);
@@ -168,49 +173,49 @@ test('a safe request at an instance that stays frozen goes to another one as wel
   for (const isFrozen of [false, true]) {
     const { clock, start } = world(ranked, isFrozen);
     const client = start('', 'safe');
-    client.legs[0]!.connected();
-    client.legs[0]!.sent(1);
+    client.opened[0]!.connected();
+    client.opened[0]!.sent(1);
     await clock.runFor(62_000);
-    t.deepEqual([idsOf(client.legs), client.failure], [isFrozen ? 'ab' : 'a', undefined]);
+    t.deepEqual([idsOf(client.opened), client.failure], [isFrozen ? 'ab' : 'a', undefined]);
   }
 });
 
 test('a day of slow queries on one connection causes a handful of probes', async (t) => {
   const { clock, join, probesAtMs } = world({ 'web/a': {} });
-  const { leg } = join();
+  const { attempt } = join();
   for (let query = 0; query < 58; query++) {
-    leg.sent(1);
+    attempt.sent(1);
     await clock.runFor(25 * minuteMs);
-    leg.received(1);
+    attempt.received(1);
   }
   t.true(probesAtMs.length <= 4, `${probesAtMs}`);
 });
 
 test('after slow queries, a new client that gets no answer still causes a probe at once', async (t) => {
   const { clock, join, probesAtMs, start } = world({ 'web/a': {} });
-  join().leg.sent(1);
+  join().attempt.sent(1);
   await clock.runFor(5 * minuteMs);
   const before = probesAtMs.length;
-  const [leg] = start().legs;
-  leg!.connected();
-  leg!.sent(1);
+  const [attempt] = start().opened;
+  attempt!.connected();
+  attempt!.sent(1);
   await clock.runFor(2_000);
   t.is(probesAtMs.length, before + 1);
 });
 
 test('after many slow requests, new clients that pile up still cause a probe', async (t) => {
   const { clock, probesAtMs, start } = world({ 'web/a': {} });
-  const ask = (): Leg => {
-    const [leg] = start().legs;
-    leg!.connected();
-    leg!.sent(1);
-    return leg!;
+  const ask = (): Attempt => {
+    const [attempt] = start().opened;
+    attempt!.connected();
+    attempt!.sent(1);
+    return attempt!;
   };
   for (let count = 0; count < 5; count++) {
-    const leg = ask();
+    const attempt = ask();
     await clock.runFor(9_000);
-    leg.received(1);
-    leg.judged(undefined);
+    attempt.received(1);
+    attempt.judged(undefined);
     await clock.runFor(9_000);
   }
   t.is(probesAtMs.length, 2);
@@ -235,9 +240,9 @@ test("a rule raises the host's response timeout, also for an instance that looks
   const { clock, registry, start } = world({ 'web/a': {} }, true);
   registry.setRules({ web: { responseTimeoutMs: minuteMs, hedgeAfterMs: 1 } });
   const clients = [start('', 'safe', limitsFor('request', { responseTimeoutMs: 5_000 })), start()];
-  for (const { legs } of clients) {
-    legs[0]!.connected();
-    legs[0]!.sent(1);
+  for (const { opened } of clients) {
+    opened[0]!.connected();
+    opened[0]!.sent(1);
   }
   await clock.runFor(59_000);
   t.is(clients[0]!.failure, undefined);
@@ -254,14 +259,14 @@ test('unmatched-timeout leaves a reserve alone, resets clients of a hidden insta
     registry.setRules({ web: { unmatchedTimeoutMs: 1_000, ...splitOf(percents) } });
   split({ blue: 100 });
   const [plain, named, request] = [join(), join('tag=blue'), start('', 'safe', limitsFor('request'))];
-  request.legs[0]!.connected();
+  request.opened[0]!.connected();
   split({ green: 100 });
   await clock.runFor(10_000);
   t.is(plain.failure, undefined);
   split({ green: 100, blue: 0 });
   await clock.runFor(2_500);
   t.deepEqual(
-    [plain.failure?.kind, named.failure, request.failure, idsOf(request.legs)],
+    [plain.failure?.kind, named.failure, request.failure, idsOf(request.opened)],
     ['broken', undefined, undefined, 'ab'],
   );
 });
@@ -271,10 +276,10 @@ test('unmatched-timeout spares the clients that a drain waits for, unless the in
   registry.setRules({ web: { unmatchedTimeoutMs: 1_000 } });
   const [idle, waiting, ofTag] = [join(), join(), join('tag=primary')];
   const dialogue = new Dialogue({ isAsked: true });
-  for (const { leg } of [waiting, ofTag]) leg.joined(dialogue);
+  for (const { attempt } of [waiting, ofTag]) attempt.joined(dialogue);
   const request = start('', 'safe', limitsFor('request'));
-  request.legs[0]!.connected();
-  request.legs[0]!.answered();
+  request.opened[0]!.connected();
+  request.opened[0]!.answered();
   const cut = () => [idle, waiting, ofTag, request].map(({ failure }) => failure !== undefined);
 
   registry.set({ 'web/a': { tags: ['primary'], status: 'draining' } });
@@ -296,8 +301,8 @@ test("a route's own max-connections comes before the rule", async (t) => {
   const { clock, registry, start } = world({ 'web/a': {} });
   registry.setRules({ web: { maxConnections: 1 } });
   const clients = [start(), start(), start('max-connections=5')];
-  clients[0]!.legs[0]!.connected();
-  clients[2]!.legs[0]!.connected();
+  clients[0]!.opened[0]!.connected();
+  clients[2]!.opened[0]!.connected();
   await clock.runFor(131_000);
   t.deepEqual(
     clients.map(({ failure }) => failure?.kind),
@@ -312,7 +317,7 @@ test('connections that hang at a failed instance leave max-connections to its su
     join();
     registry.set({ ...old, 'web/b': {} });
     t.deepEqual(
-      [start(), start()].map(({ legs }) => legs.length),
+      [start(), start()].map(({ opened }) => opened.length),
       [1, 0],
     );
   }
@@ -323,10 +328,10 @@ test('at max-connections, one client gets the place of a connection that is just
   registry.setRules({ web: { maxConnections: 1 } });
   const [ending, ...next] = [join(), start(), start()];
   await clock.runFor(100);
-  ending.leg.lost('stale', 'closed');
+  ending.attempt.lost('stale', 'closed');
   await clock.runFor(500);
   t.deepEqual(
-    next.map(({ failure, legs }) => failure?.kind ?? legs.length),
+    next.map(({ failure, opened }) => failure?.kind ?? opened.length),
     [1, 0],
   );
 });
@@ -335,18 +340,18 @@ test('at max-connections, clients get places in the order of their arrival, unti
   const { clock, join, registry, start } = world({ 'web/a': {} });
   registry.setRules({ web: { maxConnections: 1 } });
   const [holder, gone, first, hasty, second] = [join(), start(), start(), start('connect-timeout=3s'), start()];
-  const states = () => [first, hasty, second].map(({ failure, legs }) => failure?.kind ?? legs.length);
+  const states = () => [first, hasty, second].map(({ failure, opened }) => failure?.kind ?? opened.length);
   await clock.runFor(60_000);
   gone.attempts.finish();
   holder.attempts.finish();
   const late = start();
-  t.deepEqual([gone.legs, states(), late.legs], [[], [1, 'full', 0], []]);
+  t.deepEqual([gone.opened, states(), late.opened], [[], [1, 'full', 0], []]);
   first.attempts.finish();
   await clock.runFor(2);
-  t.deepEqual([states(), late.legs], [[1, 'full', 1], []]);
+  t.deepEqual([states(), late.opened], [[1, 'full', 1], []]);
   registry.setRules({ web: { maxConnections: 2 } });
   await clock.runFor(300);
-  t.deepEqual([late.legs.length, registry.balancer.queues.isEmpty], [1, true]);
+  t.deepEqual([late.opened.length, registry.balancer.queues.isEmpty], [1, true]);
 });
 
 test('the queue at max-connections has a limit', async (t) => {
@@ -372,12 +377,12 @@ test('frozen-timeout also ends a gRPC call whose instance never finishes the han
 test('a request does not wait for a frozen instance after its hedge has failed', async (t) => {
   const { clock, start } = world({ 'web/a': {}, 'web/b': {} }, true);
   const client = start('', 'safe');
-  client.legs[0].connected();
-  client.legs[0].sent(1);
-  for (let tick = 0; tick < 900 && client.legs.length === 1; tick++) await clock.runFor(100);
-  client.legs[1].connected();
-  t.false(client.attempts.discards(client.legs[1], 404));
-  t.true(client.attempts.discards(client.legs[1], 503));
+  client.opened[0].connected();
+  client.opened[0].sent(1);
+  for (let tick = 0; tick < 900 && client.opened.length === 1; tick++) await clock.runFor(100);
+  client.opened[1].connected();
+  t.false(client.attempts.discards(client.opened[1], 404));
+  t.true(client.attempts.discards(client.opened[1], 503));
   await clock.runFor(2_000);
   t.is(client.failure?.kind, 'timeout');
 });

@@ -1,10 +1,10 @@
 import test from 'ava';
 import { nextStep } from '../../../proxy/attempts/next-step.ts';
 
-const fresh = { isAnswered: false, openLegs: 0, legCount: 0, deliveries: 0, isPaid: false };
+const fresh = { isAnswered: false, openAttempts: 0, attemptCount: 0, deliveries: 0, isPaid: false };
 const broken = { kind: 'broken', cause: 'reset' };
-const delivered = { legCount: 1, deliveries: 1, failure: broken };
-const open = { legCount: 1, openLegs: 1 };
+const delivered = { attemptCount: 1, deliveries: 1, failure: broken };
+const open = { attemptCount: 1, openAttempts: 1 };
 const [final, provisional] = [false, true].map((isProvisional) => ({ denial: { cause: 'no', isProvisional } }));
 
 const begun = { kind: 'begun' };
@@ -29,7 +29,7 @@ const tcp = { repeat: 'unprocessed' };
 const table = [
   ['new work', begun, post, {}, 'connect: untried'],
   ['new work whose body is too long to repeat', begun, upload, {}, 'connect: untried'],
-  ['new work after 32 denied legs', begun, get, { legCount: 32, ...final }, 'give up: denied'],
+  ['new work after 32 denied attempts', begun, get, { attemptCount: 32, ...final }, 'give up: denied'],
 
   ['a request without room', full('waits', 0), get, {}, 'give up: full'],
   ['a connection without room', full('may close', 0), tcp, {}, 'wait: room, 5000 ms'],
@@ -40,11 +40,11 @@ const table = [
   ['that connection, if its client has sent and closed', full('has closed', 500, true), tcp, {}, 'wait: room, 4500 ms'],
   ['the end of that wait', full('has closed', 5_000), tcp, {}, 'give up: full'],
 
-  ['a refused connection', missed('refused'), post, { legCount: 1 }, 'connect: untried slow'],
-  ['a denied leg', missed('denied'), post, { legCount: 1, ...final }, 'connect: untried slow'],
-  ['a refusal after the body is gone', missed('refused'), upload, { legCount: 1 }, 'give up: no instance'],
-  ['the 32nd refusal', missed('refused'), get, { legCount: 32 }, 'give up: no instance'],
-  ['a declined request', missed('declined'), post, { legCount: 1 }, 'connect: equal same untried slow'],
+  ['a refused connection', missed('refused'), post, { attemptCount: 1 }, 'connect: untried slow'],
+  ['a denied attempt', missed('denied'), post, { attemptCount: 1, ...final }, 'connect: untried slow'],
+  ['a refusal after the body is gone', missed('refused'), upload, { attemptCount: 1 }, 'give up: no instance'],
+  ['the 32nd refusal', missed('refused'), get, { attemptCount: 32 }, 'give up: no instance'],
+  ['a declined request', missed('declined'), post, { attemptCount: 1 }, 'connect: equal same untried slow'],
   ['a refusal of the retry', missed('refused'), get, { ...delivered, isPaid: true }, 'retry: untried slow'],
 
   ['a broken GET', lost('broken'), get, delivered, 'retry: untried slow, charged'],
@@ -57,14 +57,14 @@ const table = [
   ['a POST on a closed idle connection', lost('stale'), post, delivered, 'give up: broken'],
   ['a response that breaks', lost('broken', true), get, { ...delivered, isAnswered: true }, 'give up: broken'],
   ['a second delivery that breaks', lost('broken'), get, { ...delivered, deliveries: 2 }, 'give up: broken'],
-  ['the loss of one of two legs', lost('broken'), get, { ...delivered, openLegs: 1 }, 'wait: leg'],
+  ['the loss of one of two attempts', lost('broken'), get, { ...delivered, openAttempts: 1 }, 'wait: attempt'],
 
   ['a slow handshake', slow, post, open, 'connect: untried, instead'],
   ['a slow handshake of the retry', slow, get, { ...delivered, ...open, isPaid: true }, 'retry: untried, instead'],
-  ['a slow handshake after the body is gone', slow, upload, open, 'wait: leg'],
+  ['a slow handshake after the body is gone', slow, upload, open, 'wait: attempt'],
   ['a slow handshake of the last candidate', { ...slow, isLast: true }, get, open, 'end: timeout'],
   ['a slow handshake with an instance that is down', { ...slow, isDown: true }, get, open, 'end: timeout'],
-  ['a slow handshake of a hedge', slow, get, { legCount: 2, openLegs: 2 }, 'end: timeout'],
+  ['a slow handshake of a hedge', slow, get, { attemptCount: 2, openAttempts: 2 }, 'end: timeout'],
 
   ['no response', timeout('response'), post, open, 'end: timeout'],
   ['a frozen instance', timeout('frozen'), tcp, open, 'end: timeout'],
@@ -74,7 +74,7 @@ const table = [
   ['its response', timeout('unmatched', false), get, open, 'give up: broken'],
   ['a POST at such an instance', timeout('unmatched'), post, open, 'give up: broken'],
 
-  ['a GET at an instance that has just frozen', frozen(5_000), get, open, 'wait: leg'],
+  ['a GET at an instance that has just frozen', frozen(5_000), get, open, 'wait: attempt'],
   ['that GET after a minute', frozen(60_000), get, open, 'hedge: sound, charged'],
   ['that GET after its hedge has failed', frozen(60_000, { hasFailedHedge: true }), get, open, 'end: timeout'],
   [
@@ -84,16 +84,16 @@ const table = [
     open,
     'hedge: sound, charged, instead',
   ],
-  ['a POST at such an instance', frozen(5_000, { isDown: true }), post, open, 'wait: leg'],
+  ['a POST at such an instance', frozen(5_000, { isDown: true }), post, open, 'wait: attempt'],
 
   ['a late GET', late, get, open, 'hedge: sound, charged'],
-  ['a late PUT', late, put, open, 'wait: leg'],
-  ['a late GET without room', { ...late, hasRoom: false }, get, open, 'wait: leg'],
-  ['a late GET that is hedged', late, get, { legCount: 2, openLegs: 2 }, 'wait: leg'],
-  ['a late retry', late, get, { ...delivered, ...open }, 'wait: leg'],
+  ['a late PUT', late, put, open, 'wait: attempt'],
+  ['a late GET without room', { ...late, hasRoom: false }, get, open, 'wait: attempt'],
+  ['a late GET that is hedged', late, get, { attemptCount: 2, openAttempts: 2 }, 'wait: attempt'],
+  ['a late retry', late, get, { ...delivered, ...open }, 'wait: attempt'],
 
   ['no instance', none, get, {}, 'give up: no instance'],
-  ['no instance for a hedge', none, get, open, 'wait: leg'],
+  ['no instance for a hedge', none, get, open, 'wait: attempt'],
   ['no instance for a retry', none, get, { ...delivered, ...final }, 'give up: broken'],
   ['no descriptors', none, get, { failure: { kind: 'full', cause: 'EMFILE' } }, 'give up: full'],
   ['only denied instances', none, get, final, 'give up: denied'],

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { MetricsRegistry } from '../../../common/metrics/metrics.ts';
 import { unusedSeriesMs } from '../../../common/metrics/series-ages.ts';
-import type { Attempt, Fault } from '../../../proxy/balance/attempt.ts';
+import type { Assignment, Fault } from '../../../proxy/balance/assignment.ts';
 import { createHttpMetrics } from '../../../proxy/http/http-metrics.ts';
 import { registerInstanceMetrics } from '../../../proxy/reports/instance-metrics.ts';
 import { registerServiceMetrics } from '../../../proxy/reports/status-report.ts';
@@ -26,7 +26,7 @@ test('weights are shares, however many requests are open and however long each t
     fc.property(weights, fc.integer({ min: 1, max: 64 }), fc.integer(), (weights, concurrency, seed) => {
       const registry = new Registry(seed);
       const instances = Object.fromEntries(weights.map((weight, id) => [`web/${id}`, { weight, tags: [`t${id}`] }]));
-      const open: Attempt[] = [];
+      const open: Assignment[] = [];
       const ids = Array.from({ length: 1_000 }, (_, index) => {
         // Neither changes of the registry nor requests for a tag disturb the shares.
         if (index % 50 === 0) registry.set(instances);

@@ -1,8 +1,7 @@
 // A core node, and a host or a proxy that runs as a unit and can be restarted, with a route to the
 // service `db` and an HTTP port.
 
-import type { Server } from 'node:net';
-import { connect, type Socket } from 'node:net';
+import { connect, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { freePorts } from '../../harness/free-ports.ts';
 import { nextEvent } from '../../harness/next-event.ts';

@@ -15,7 +15,7 @@ test("the read of the format gets a command's whole time limit", async (t) => {
     limitsMs.push(call.timeoutMs);
     return service.range(request, call);
   };
-  const client = withFormatGuard({ ...service, range }, { clock, log: silentLogger, patienceMs: 30_000 });
+  const client = withFormatGuard({ ...service, range }, { clock, log: silentLogger, readTimeoutMs: 30_000 });
 
   const read = client.range(RangeRequest.create({ key: Buffer.from('a') }), outgoingCall({ timeoutMs: 30_000 }));
   await clock.outcome(Promise.resolve(read));

@@ -17,7 +17,7 @@ import { HostRegistry } from '../../../registry/host-registry.ts';
 import { journalRecords } from '../../../registry/records/journal/journal-batch.ts';
 import { UsageIndex } from '../../../registry/usage/callers.ts';
 import { proxyingHosts, readClusterUsage } from '../../../registry/usage/cluster-usage.ts';
-import { hostComplaints, troublesOf } from '../../../registry/usage/troubles.ts';
+import { hostOutliers, troublesOf } from '../../../registry/usage/troubles.ts';
 import { buildQuery } from '../../dns/harness/build-query.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { noNetwork } from '../../harness/no-network.ts';
@@ -130,7 +130,7 @@ export class UsageWorld {
   }
 
   async troubles(): Promise<string[]> {
-    const reports = this.rowsBelow('/rollcall/answering/').flatMap((kv) => hostComplaints(kv) ?? []);
+    const reports = this.rowsBelow('/rollcall/answering/').flatMap((kv) => hostOutliers(kv) ?? []);
     return troublesOf(reports, proxyingHosts(await this.usage())).map(({ id, text }) => `${id}: ${text}`);
   }
 

@@ -1,7 +1,7 @@
 // The alarm for a service that has callers and no instance.
 
 import test from 'ava';
-import { retirementRecords } from '../../../registry/records/reports/vacancy.ts';
+import { retirementRecords } from '../../../registry/records/reports/empty-services.ts';
 import { KeptStore } from '../keeper/kept-store.ts';
 import { day, hour, minute, UsageWorld } from './usage-world.ts';
 

@@ -1,5 +1,4 @@
-import type { AddressInfo } from 'node:net';
-import { connect, createServer } from 'node:net';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
 import dns2 from 'dns2';
 import { serverNames, socketLookup, systemNames } from '../../../server/bootstrap/node-names.ts';

@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { agentUser, joinedHostAccess, rootAccess } from '../../../access/etcd-roles/wanted-access.ts';
-import { rightsIn, spareRights } from '../../../access/identity/unused-rights.ts';
+import { permissionsIn, sparePermissions } from '../../../access/identity/unused-permissions.ts';
 import { JoinStore } from '../../../access/join/join-store.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
@@ -41,7 +41,7 @@ async function joinedHost(record = {}) {
     run: (names: string[]) => done(Promise.all(names.map((name) => write(`${instancePrefix(name, 'a')}1`)))),
     permissions: async () => (await done(store.permissionsOf(agentUser('a'))))!,
     async names() {
-      return rightsIn(await this.permissions(), 'a').map(({ name }) => name);
+      return permissionsIn(await this.permissions(), 'a').map(({ name }) => name);
     },
   };
 }
@@ -66,7 +66,7 @@ test('a role gives back the rights to the names that its host no longer uses, fo
 
 test('what an operator has granted stays, and so does the right to a service with a held instance', async (t) => {
   const host = await joinedHost({ granted: { services: ['job-granted'], kv: false } });
-  await host.grant(['db', 'job-granted', 'job-held', ...jobs(0, spareRights + 1)]);
+  await host.grant(['db', 'job-granted', 'job-held', ...jobs(0, sparePermissions + 1)]);
   await host.clock.outcome(host.write('/rollcall/registry/held/job-held/a~1'));
 
   await host.ask(['job-held']);

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { Lessor } from '../../../server/lease/lessor.ts';
-import { MemoryStore } from '../../../server/storage/memory-store.ts';
 import { RowStore } from '../../../server/storage/row-store.ts';
+import { MemoryStore } from '../../harness/memory-store.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 /** Time between two checkpoints of a lease. */

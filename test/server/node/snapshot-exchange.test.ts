@@ -6,8 +6,8 @@ import { State } from '../../../server/node/state.ts';
 import type { SnapshotHeader } from '../../../server/peer/snapshot-codec.ts';
 import type { Raft } from '../../../server/raft/raft.ts';
 import { encodeSafeU64 } from '../../../server/storage/keys.ts';
-import { MemoryStore } from '../../../server/storage/memory-store.ts';
 import { appliedIndexKey, appliedTermKey } from '../../../server/storage/row-store.ts';
+import { MemoryStore } from '../../harness/memory-store.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

@@ -1,9 +1,9 @@
 import test from 'ava';
 import {
-  type Answer,
   answerHeaders,
   type Greeting,
   greetingHeaders,
+  type HandshakeAnswer,
   judgeAnswer,
   judgeGreeting,
   type LocalView,
@@ -26,7 +26,12 @@ const greeting: Greeting = {
   logIndex: 40,
   peerUrls: ['http://10.0.0.2:2380', 'https://two.example:2380'],
 };
-const answer: Answer = { clusterId: 0xc1n, memberId: 1n, protocol: { min: 1, max: 1 }, serverVersion: '0.1.0' };
+const answer: HandshakeAnswer = {
+  clusterId: 0xc1n,
+  memberId: 1n,
+  protocol: { min: 1, max: 1 },
+  serverVersion: '0.1.0',
+};
 const local: LocalView = {
   answer,
   membershipIndex: 10,

@@ -1,8 +1,7 @@
 // A cluster of cores in memory. Each method triggers one small event (a tick, a message, a disk
 // write, a crash), after which the invariants are checked.
 
-import type { Random } from '../../../common/runtime/random.ts';
-import { seededRandom } from '../../../common/runtime/random.ts';
+import { type Random, seededRandom } from '../../../common/runtime/random.ts';
 import type { Message } from '../../../server/raft/message.ts';
 import type { Entry, HardState, RaftLimits, Ready } from '../../../server/raft/types.ts';
 import { Invariants } from './invariants.ts';

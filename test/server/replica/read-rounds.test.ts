@@ -1,6 +1,6 @@
 import test from 'ava';
 import type { Raft } from '../../../server/raft/raft.ts';
-import { ReadRounds } from '../../../server/replica/read-rounds.ts';
+import { ReadBatches } from '../../../server/replica/read-rounds.ts';
 
 /** The part of the core that read rounds use: whether it accepts a request. */
 function fakeRaft() {
@@ -14,7 +14,7 @@ function fakeRaft() {
 
 test('simultaneous reads share a round', (t) => {
   const { state, raft } = fakeRaft();
-  const rounds = new ReadRounds(raft);
+  const rounds = new ReadBatches(raft);
   const first = rounds.join(100);
   t.is(rounds.join(150), first);
   rounds.ask();
@@ -24,14 +24,14 @@ test('simultaneous reads share a round', (t) => {
 });
 
 test('a read does not share the deadline of one that began long before it', (t) => {
-  const rounds = new ReadRounds(fakeRaft().raft);
+  const rounds = new ReadBatches(fakeRaft().raft);
   const first = rounds.join(100);
   t.not(rounds.join(5_000), first);
 });
 
 test('few rounds are in progress at a time, and reads that arrive meanwhile share the next one', async (t) => {
   const { state, raft } = fakeRaft();
-  const rounds = new ReadRounds(raft);
+  const rounds = new ReadBatches(raft);
   const [first, second] = [1, 2].map(() => {
     const round = rounds.join(100);
     rounds.ask();
@@ -49,7 +49,7 @@ test('few rounds are in progress at a time, and reads that arrive meanwhile shar
 
 test('a read completes when it is confirmed and its index is applied, in either order', async (t) => {
   const { raft } = fakeRaft();
-  const rounds = new ReadRounds(raft);
+  const rounds = new ReadBatches(raft);
   const late = rounds.join(100);
   rounds.ask();
   const early = rounds.join(100);
@@ -65,7 +65,7 @@ test('a read completes when it is confirmed and its index is applied, in either 
 
 test('every attempt has an id of its own (etcd-io/etcd#20418)', (t) => {
   const { state, raft } = fakeRaft();
-  const rounds = new ReadRounds(raft);
+  const rounds = new ReadBatches(raft);
   state.leads = false;
   const round = rounds.join(100);
   rounds.ask();
@@ -81,7 +81,7 @@ test('every attempt has an id of its own (etcd-io/etcd#20418)', (t) => {
 
 test('a read that waits too long fails with the reason: no confirmation, or slow applying', async (t) => {
   const { raft } = fakeRaft();
-  const rounds = new ReadRounds(raft);
+  const rounds = new ReadBatches(raft);
   const unconfirmed = rounds.join(100);
   rounds.ask();
   const unapplied = rounds.join(100);
@@ -101,7 +101,7 @@ test('a read that waits too long fails with the reason: no confirmation, or slow
 
 test('expired reads without a leader do not leak memory, however many there are', async (t) => {
   const { state, raft } = fakeRaft();
-  const rounds = new ReadRounds(raft);
+  const rounds = new ReadBatches(raft);
   state.leads = false;
   for (let i = 0; i < 1000; i++) {
     const { over } = rounds.join(i);
@@ -115,7 +115,7 @@ test('expired reads without a leader do not leak memory, however many there are'
 
 test('too many reads at once are refused', (t) => {
   const { raft } = fakeRaft();
-  const rounds = new ReadRounds(raft);
+  const rounds = new ReadBatches(raft);
   for (let i = 0; i < 100_000; i++) rounds.join(100);
   t.throws(() => rounds.join(100), { message: 'etcdserver: too many requests' });
 });

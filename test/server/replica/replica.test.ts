@@ -2,9 +2,9 @@
 
 import test from 'ava';
 import { PutRequest, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
-import { MemoryStore } from '../../../server/storage/memory-store.ts';
 import { openLog } from '../../../server/storage/wal/open-log.ts';
 import { segmentsOf } from '../../../server/storage/wal/segment-file.ts';
+import { MemoryStore } from '../../harness/memory-store.ts';
 import { TestNode, testCall } from '../../harness/test-node.ts';
 
 const putRequest = (key: string, value = ''): PutRequest =>

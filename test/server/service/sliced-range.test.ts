@@ -11,7 +11,7 @@ import {
   type TxnResponse,
 } from '../../../common/wire/api/generated/messages.ts';
 import { type RangeResult, readRange } from '../../../server/mvcc/mvcc-reader.ts';
-import type { SlicedWork } from '../../../server/service/read-turns.ts';
+import type { SlicedRead } from '../../../server/service/read-turns.ts';
 import { isSliceable, readSliced } from '../../../server/service/sliced-range.ts';
 import fc from '../../harness/fast-check.ts';
 import { prefixEnd, TestNode, toTheEnd } from '../../harness/test-node.ts';
@@ -25,7 +25,7 @@ async function nodeWithKeys(count: number, valueCacheBytesMax = 1_000_000): Prom
   return node;
 }
 
-function workOf({ clock }: TestNode): SlicedWork {
+function workOf({ clock }: TestNode): SlicedRead {
   return { next: () => new Promise((resolve) => clock.atTurnEnd(resolve)) };
 }
 

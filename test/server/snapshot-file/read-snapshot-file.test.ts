@@ -13,10 +13,10 @@ import { type ReadSnapshot, readSnapshotFile } from '../../../server/snapshot-fi
 import { writeSnapshotFile } from '../../../server/snapshot-file/write-snapshot-file.ts';
 import type { KeyValueStore } from '../../../server/storage/key-value-store.ts';
 import { leaseRange, metaRange, revisionRange, roleRange, userRange } from '../../../server/storage/keys.ts';
-import { MemoryStore } from '../../../server/storage/memory-store.ts';
 import { boltFile, type Model } from '../../common/bbolt/bolt-file.ts';
 import fc from '../../harness/fast-check.ts';
 import { MemorySpool } from '../../harness/memory-spool.ts';
+import { MemoryStore } from '../../harness/memory-store.ts';
 import { TestNode } from '../../harness/test-node.ts';
 import { operation } from '../model/operations.ts';
 import { onSubject, subjectOf } from '../model/run-operation.ts';

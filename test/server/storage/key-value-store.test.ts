@@ -5,11 +5,10 @@ import { tmpdir } from 'node:os';
 import * as path from 'node:path';
 import type { ExecutionContext } from 'ava';
 import test from 'ava';
-import type { Random } from '../../../common/runtime/random.ts';
-import { seededRandom } from '../../../common/runtime/random.ts';
+import { type Random, seededRandom } from '../../../common/runtime/random.ts';
 import type { KeyValueReader, KeyValueStore, RowChange, ScanOptions } from '../../../server/storage/key-value-store.ts';
-import { MemoryStore } from '../../../server/storage/memory-store.ts';
 import { openRocksdbStore } from '../../../server/storage/rocksdb-store.ts';
+import { MemoryStore } from '../../harness/memory-store.ts';
 
 type Open = (t: ExecutionContext) => Promise<KeyValueStore>;
 

@@ -49,7 +49,7 @@ test('an open revision range covers every revision and no other keyspace', (t) =
 });
 
 test('every kind of row lies in its own range, and all in everyRow', (t) => {
-  const rows: [string, Buffer, keys.KeyRange][] = [
+  const rows: [string, Buffer, keys.ByteRange][] = [
     ['revision', keys.encodeRevisionKey(1, 0), keys.revisionRange()],
     ['lease', keys.encodeLeaseKey(-1n), keys.leaseRange],
     ['meta', keys.encodeMetaKey('applied'), keys.metaRange],
@@ -59,7 +59,7 @@ test('every kind of row lies in its own range, and all in everyRow', (t) => {
     ['user', keys.encodeUserKey('root'), keys.userRange],
     ['role', keys.encodeRoleKey('root'), keys.roleRange],
   ];
-  const inside = (key: Buffer, { gte, lt }: keys.KeyRange): boolean =>
+  const inside = (key: Buffer, { gte, lt }: keys.ByteRange): boolean =>
     Buffer.compare(key, gte) >= 0 && Buffer.compare(key, lt) < 0;
   for (const [name, key] of rows) {
     const homes = rows.filter(([, , range]) => inside(key, range)).map(([home]) => home);

@@ -1,8 +1,8 @@
 import test from 'ava';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { encodeSafeU64 } from '../../../server/storage/keys.ts';
-import { MemoryStore } from '../../../server/storage/memory-store.ts';
 import { furthest, noPosition, positionKeys } from '../../../server/storage/reached-position.ts';
+import { MemoryStore } from '../../harness/memory-store.ts';
 
 async function keysOf(store: MemoryStore): Promise<string[]> {
   const keys: string[] = [];

@@ -1,8 +1,8 @@
 import test from 'ava';
 import { encodeMetaKey, encodeRevisionKey, encodeSafeU64, everyRow } from '../../../server/storage/keys.ts';
-import { MemoryStore } from '../../../server/storage/memory-store.ts';
 import { appliedIndexKey, RowStore } from '../../../server/storage/row-store.ts';
 import { GatedStore } from '../../harness/gated-store.ts';
+import { MemoryStore } from '../../harness/memory-store.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 function rowStore(pendingBytesMax = 1_000_000, gatherMs = 0) {

@@ -17,7 +17,7 @@ import { SilentInstances } from '../../../registry/catalog/silent-instances.ts';
 import { UndecidedNames } from '../../../registry/catalog/undecided-names.ts';
 import { RegistryCopy } from '../../../registry/follow/registry-copy.ts';
 import { Election, type Term } from '../../../registry/keeper/election.ts';
-import { FailedHosts } from '../../../registry/keeper/failed-hosts.ts';
+import { FailedHostsDuty } from '../../../registry/keeper/failed-hosts.ts';
 import { ForgetDrains } from '../../../registry/keeper/forget-drains.ts';
 import { Holds } from '../../../registry/keeper/holds.ts';
 import { LeaseWatch } from '../../../registry/keeper/lease-watch.ts';
@@ -209,7 +209,7 @@ export const edgeMutations: readonly EdgeMutation[] = [
     title: 'the keeper lists no failed hosts',
     breaks: rules.failed,
     faults: ['long loss of a host'],
-    target: FailedHosts,
+    target: FailedHostsDuty,
     member: 'handle',
     mutate: () => async () => {},
   },

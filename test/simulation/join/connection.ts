@@ -3,12 +3,10 @@
 
 import { commonNameOf } from '../../../common/tls/certificate-rules.ts';
 import type { Call, Inbound, Outbound } from '../../../common/wire/api/call.ts';
-import type { StreamCall } from '../../../common/wire/api/decorated-service.ts';
-import { decorated } from '../../../common/wire/api/decorated-service.ts';
+import { decorated, type StreamCall } from '../../../common/wire/api/decorated-service.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
 import { TransportError } from '../../../common/wire/grpc/transport-error.ts';
-import type { SimCore } from './core.ts';
-import { asUser } from './core.ts';
+import { asUser, type SimCore } from './core.ts';
 import { leafOf, verdict } from './handshake.ts';
 import type { MachineProcess } from './machine.ts';
 

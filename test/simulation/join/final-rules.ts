@@ -12,7 +12,7 @@ import { objectIn } from '../../../common/runtime/json-in.ts';
 import * as m from '../../../common/wire/api/generated/messages.ts';
 import { joinTokenRecords, removalRecords, rotationRecord } from '../../../registry/records/access/join-records.ts';
 import { keeperRecord } from '../../../registry/records/keeper/keeper-keys.ts';
-import { kvRecords } from '../../../registry/records/kv/kv-layout.ts';
+import { kvRecords } from '../../../registry/records/kv/kv-records.ts';
 import { instancePrefix } from '../../../registry/records/layouts/instance-slot.ts';
 import { nodeKey } from '../../../registry/records/layouts/key-layout.ts';
 import { type DatacenterRecord, datacenterRecords } from '../../../registry/records/routing/datacenter-record.ts';

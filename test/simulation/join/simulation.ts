@@ -2,8 +2,7 @@
 // is then healed in three stages. After each, the rules of server/join/DESIGN.md must hold within a time.
 
 import { newGeneration } from '../../../access/trust/authority.ts';
-import type { Random } from '../../../common/runtime/random.ts';
-import { randomMark, seededRandom } from '../../../common/runtime/random.ts';
+import { type Random, randomMark, seededRandom } from '../../../common/runtime/random.ts';
 import { always } from '../../../common/x509/issue-certificate.ts';
 import { givenAuthority } from '../../../server/join/first-secrets.ts';
 import { withLimits } from '../../harness/limited-authority.ts';
@@ -11,11 +10,9 @@ import { QuickTimeline } from '../edge/quick-timeline.ts';
 import type { ExcuseCounts } from '../excuse-counts.ts';
 import { demand, Journal } from '../journal.ts';
 import { SimulationFailure } from '../simulation.ts';
-import type { SimCore } from './core.ts';
-import { balancer } from './core.ts';
+import { balancer, type SimCore } from './core.ts';
 import { lockOutExcuses, majorityExcuses } from './excuses.ts';
-import type { Scene } from './faults.ts';
-import { addHost, chooseActions, members, newHostToken } from './faults.ts';
+import { addHost, chooseActions, members, newHostToken, type Scene } from './faults.ts';
 import {
   commandProblems,
   coreProblems,

@@ -20,7 +20,7 @@ import * as m from '../../../common/wire/api/generated/messages.ts';
 import { encode } from '../../../common/wire/protobuf/codec.ts';
 import {
   authorityRecord,
-  type HostRights,
+  type HostPermissions,
   hostRecords,
   joinTokenRecords,
   rotationRecord,
@@ -48,7 +48,7 @@ import { Truth } from './truth.ts';
 export interface Token {
   readonly id: string;
   readonly text: JoinToken;
-  readonly terms: Partial<TokenRecord> & HostRights;
+  readonly terms: Partial<TokenRecord> & HostPermissions;
 }
 
 interface Backup {

@@ -22,8 +22,8 @@ import { instanceRecords } from '../../../registry/records/instances/instance-va
 import { dayMs } from '../../../registry/records/lifetimes.ts';
 import { digestOf } from '../../../registry/records/names/token-digest.ts';
 import { kindOf } from '../../../registry/records/record-kinds.ts';
+import { retirementRecords } from '../../../registry/records/reports/empty-services.ts';
 import { usageRecords } from '../../../registry/records/reports/usage-record.ts';
-import { retirementRecords } from '../../../registry/records/reports/vacancy.ts';
 import { givenAuthority } from '../../../server/join/first-secrets.ts';
 import { startSweep } from '../../../server/node/start-sweep.ts';
 import { QuickTimeline } from '../edge/quick-timeline.ts';

@@ -38,18 +38,18 @@ export interface WaitListener {
 
 const requestMs = 7_000;
 
-export interface Wait {
+export interface V2Wait {
   cancel(): void;
 }
 
 /** Starts at once. Either `event` or `ended` is called last, and only one of them. */
-export function startWait(service: Service, keys: V2Keys, request: WaitRequest, listener: WaitListener): Wait {
-  const wait = new V2Wait(service, keys, request, listener);
+export function startWait(service: Service, keys: V2Keys, request: WaitRequest, listener: WaitListener): V2Wait {
+  const wait = new RunningWait(service, keys, request, listener);
   wait.start();
   return wait;
 }
 
-class V2Wait implements Wait {
+class RunningWait implements V2Wait {
   readonly #service: Service;
   readonly #keys: V2Keys;
   readonly #request: WaitRequest;

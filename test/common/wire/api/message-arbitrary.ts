@@ -1,6 +1,6 @@
 // Random messages of any type, from its field table, for round-trip properties.
 
-import type { Field, MessageType } from '../../../../common/wire/protobuf/message-type.ts';
+import type { MessageField, MessageType } from '../../../../common/wire/protobuf/message-type.ts';
 import fc from '../../../harness/fast-check.ts';
 
 const depthMax = 3;
@@ -8,7 +8,7 @@ const depthMax = 3;
 /** Complete messages; at most one member of each oneof is set. */
 export function messageArbitrary<T>(type: MessageType<T>, depth = 0): fc.Arbitrary<T> {
   const plain = type.fields.filter((field) => field.oneof === undefined);
-  const groups = new Map<string, Field[]>();
+  const groups = new Map<string, MessageField[]>();
   for (const field of type.fields) {
     if (field.oneof !== undefined) groups.set(field.oneof, [...(groups.get(field.oneof) ?? []), field]);
   }
@@ -22,14 +22,14 @@ export function messageArbitrary<T>(type: MessageType<T>, depth = 0): fc.Arbitra
   return fc.tuple(...parts).map((values) => type.create(Object.assign({}, ...values) as Partial<T>));
 }
 
-function fieldArbitrary(field: Field, depth: number): fc.Arbitrary<unknown> {
+function fieldArbitrary(field: MessageField, depth: number): fc.Arbitrary<unknown> {
   if (field.kind === 'message' && depth >= depthMax) return fc.constant(field.repeated ? [] : undefined);
   const value = valueArbitrary(field, depth);
   if (field.repeated) return fc.array(value, { maxLength: 3 });
   return field.kind === 'message' ? fc.option(value, { nil: undefined }) : value;
 }
 
-function valueArbitrary(field: Field, depth: number): fc.Arbitrary<unknown> {
+function valueArbitrary(field: MessageField, depth: number): fc.Arbitrary<unknown> {
   switch (field.kind) {
     case 'bytes':
       return fc.uint8Array({ maxLength: 20 }).map((bytes) => Buffer.from(bytes));

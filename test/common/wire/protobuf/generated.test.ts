@@ -55,6 +55,6 @@ for (const [what, text, message] of [
   ['a word that is none of the language', 'package p; massage M {}', /^x\.proto: illegal token 'massage'/],
 ] as const) {
   test(`a .proto file with ${what} is refused by name`, (t) => {
-    t.throws(() => parseProto([{ file: 'x.proto', text }]), { message });
+    t.throws(() => parseProto([{ file: 'x.proto', text: `syntax = "proto3"; ${text}` }]), { message });
   });
 }

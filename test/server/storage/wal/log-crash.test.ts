@@ -4,19 +4,22 @@
 // the seed.
 
 import test from 'ava';
-import type { Random } from '../../../../common/runtime/random.ts';
-import { seededRandom } from '../../../../common/runtime/random.ts';
-import type { HardState, LogAppend, LogEntry, LogPosition } from '../../../../server/storage/wal/log-entry.ts';
-import { emptyHardState } from '../../../../server/storage/wal/log-entry.ts';
-import type { OpenedLog } from '../../../../server/storage/wal/open-log.ts';
-import { createLog, logExists, openLog } from '../../../../server/storage/wal/open-log.ts';
+import { type Random, seededRandom } from '../../../../common/runtime/random.ts';
+import {
+  emptyHardState,
+  type LogAppend,
+  type LogEntry,
+  type LogPosition,
+  type StoredHardState,
+} from '../../../../server/storage/wal/log-entry.ts';
+import { createLog, logExists, type OpenedLog, openLog } from '../../../../server/storage/wal/open-log.ts';
 import { SimulatedLogDisk } from './simulated-log-disk.ts';
 
 /** The content of the simplest possible log. Entries are never forgotten, only replaced. */
 interface Model {
   readonly entries: ReadonlyMap<number, LogEntry>;
   readonly last: LogPosition;
-  readonly hardState: HardState;
+  readonly hardState: StoredHardState;
   readonly snapshot: LogPosition;
   /** Releases were requested up to here. */
   readonly released: number;

@@ -6,8 +6,7 @@ import test from 'ava';
 import { seededRandom } from '../../../../common/runtime/random.ts';
 import { LogCorrupted } from '../../../../server/storage/wal/log-corrupted.ts';
 import type { LogAppend, LogEntry } from '../../../../server/storage/wal/log-entry.ts';
-import type { OpenedLog } from '../../../../server/storage/wal/open-log.ts';
-import { createLog, openLog } from '../../../../server/storage/wal/open-log.ts';
+import { createLog, type OpenedLog, openLog } from '../../../../server/storage/wal/open-log.ts';
 import { readFrame } from '../../../../server/storage/wal/record.ts';
 import { SimulatedLogDisk } from './simulated-log-disk.ts';
 

@@ -1,8 +1,8 @@
 import test from 'ava';
-import type { LogRecord } from '../../../../server/storage/wal/record.ts';
 import {
   decodeRecord,
   encodeGroup,
+  type LogRecord,
   RecordUnreadable,
   readFrame,
   recordBytes,

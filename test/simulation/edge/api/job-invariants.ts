@@ -1,7 +1,7 @@
 // Judges the jobs that run under locks and semaphores: how many run at once, when they must stop, and
 // when they must not. `#whyOverlapping` has every reason for which one too many may run.
 
-import { dataKey, lockedKey, lockRecords, sessionKey } from '../../../../registry/records/kv/kv-layout.ts';
+import { dataKey, lockedKey, lockRecords, sessionKey } from '../../../../registry/records/kv/kv-records.ts';
 import type { ExcuseName } from '../../excuse-counts.ts';
 import type { ApiHost } from './api-host.ts';
 import { noticeExcuses, overlapExcuses, sessionExcuses, stopExcuses } from './excuses.ts';

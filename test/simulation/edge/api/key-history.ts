@@ -2,7 +2,7 @@
 // own order is the proof. Each revision must be what one open call does to the state before it, and
 // each answer must fit a state between its request and its response. A failed call stays open for ever.
 
-import { dataKey } from '../../../../registry/records/kv/kv-layout.ts';
+import { dataKey } from '../../../../registry/records/kv/kv-records.ts';
 import { apiRules } from './rules.ts';
 import type { StoreChange } from './store-log.ts';
 import type { World } from './world.ts';

@@ -7,7 +7,7 @@ import { StoreContact } from '../../../../agent/kv/store-contact.ts';
 import { WaitGuard } from '../../../../agent/kv/wait-guard.ts';
 import { ReadAge } from '../../../../agent/requests/read-age.ts';
 import { Datacenter } from '../../../../registry/follow/datacenter.ts';
-import type { Reading } from '../../../../registry/kv/kv-reads.ts';
+import type { ReadOptions } from '../../../../registry/kv/kv-reads.ts';
 import { MemberLag } from '../../../../server/replica/member-lag.ts';
 import type { Inside, Method, Mutation } from '../../../harness/mutation.ts';
 import { type ApiRule, apiRules } from './rules.ts';
@@ -115,7 +115,7 @@ export const apiMutations: readonly ApiMutation[] = [
     faults: ['host with a minority'],
     target: StaleReads,
     member: 'read',
-    mutate: () => async (read: (reading: Reading) => Promise<unknown>) => ({
+    mutate: () => async (read: (reading: ReadOptions) => Promise<unknown>) => ({
       answer: await read({ isStale: true }),
       ageMs: 0,
     }),

@@ -12,7 +12,7 @@ import {
   type Sender,
 } from '../../../../network/intentions/plan.ts';
 import { Verdicts } from '../../../../network/intentions/verdict.ts';
-import type { Place } from '../../../../registry/records/intentions/guard-records.ts';
+import type { Endpoint } from '../../../../registry/records/intentions/guard-records.ts';
 import type { SimProcess } from '../../process.ts';
 import type { Site } from '../machine.ts';
 
@@ -43,7 +43,7 @@ export class SimGuard {
     return this.#saved === this.plan;
   }
 
-  passes(sender: Sender, place: Place): boolean {
+  passes(sender: Sender, place: Endpoint): boolean {
     const door = this.#verdicts.refusal(sender, place);
     if (door === undefined) return true;
     this.#knocks.set(`${door.id} ${sender}`, { door: door.id, sender, atMs: this.#site.timeline.nowMs });

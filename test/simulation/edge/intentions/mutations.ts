@@ -1,5 +1,6 @@
 // Bugs that are planted on purpose, to show that each invariant of intentions can fail.
 
+import { DeniedCallers } from '../../../../network/intentions/denied-callers.ts';
 import { Gate } from '../../../../network/intentions/gate.ts';
 import { HostIntentions } from '../../../../network/intentions/host-intentions.ts';
 import { HostMemory } from '../../../../network/intentions/host-memory.ts';
@@ -7,7 +8,6 @@ import { type Gathered, Knowledge, type LocalFacts } from '../../../../network/i
 import { KnownServices } from '../../../../network/intentions/known-services.ts';
 import type { KnownService } from '../../../../network/intentions/make-plan.ts';
 import { ReportedGuards } from '../../../../network/intentions/reported-guards.ts';
-import { Sightings } from '../../../../network/intentions/sightings.ts';
 import type { Inside, Mutation } from '../../../harness/mutation.ts';
 import { intentionRules as rules } from './rules.ts';
 import type { IntentionsFocus } from './simulation.ts';
@@ -137,7 +137,7 @@ export const intentionMutations: readonly IntentionMutation[] = [
     breaks: rules.idle,
     faults: [],
     changes: ['move'],
-    target: Sightings,
+    target: DeniedCallers,
     member: 'all',
     mutate: withResult<{ lastMs: number }[]>((all) => {
       for (const sighting of all) sighting.lastMs++;

@@ -3,7 +3,7 @@
 
 import { type Random, seededRandom } from '../../../../common/runtime/random.ts';
 import { lingerMs } from '../../../../network/intentions/port-claims.ts';
-import { sightingStepMs } from '../../../../registry/records/intentions/guard-records.ts';
+import { deniedStepMs } from '../../../../registry/records/intentions/guard-records.ts';
 import type { ExcuseCounts } from '../../excuse-counts.ts';
 import { demand, Journal } from '../../journal.ts';
 import { SimulationFailure } from '../../simulation.ts';
@@ -163,9 +163,9 @@ class IntentionsRun {
   async #checkIdle(): Promise<void> {
     const { core } = this.site;
     this.#phase = 'idle';
-    await this.#runFor(sightingStepMs + quietMs);
+    await this.#runFor(deniedStepMs + quietMs);
     const [{ revision }, plans] = [core, this.#hosts.map(({ guard }) => guard.plan)];
-    await this.#runFor(sightingStepMs + quietMs);
+    await this.#runFor(deniedStepMs + quietMs);
     // The keeper's journal and the status reports have their own times, which the edge checks.
     const written = (await this.#outcomeOf(core.writtenAfter(revision))).filter((it) =>
       /^\/rollcall\/(guard|services)\//.test(it),

@@ -1,28 +1,28 @@
 // The way from the proxy to one instance, for one request or connection of a client. A protocol
-// reports here what happens on it. The leg passes that on to the balancer, and to the loop that
+// reports here what happens on it. The attempt passes that on to the balancer, and to the loop that
 // decides what follows (attempts.ts).
 
 import type { LinkState } from '../../common/port/listener/kernel-tcp.ts';
 import { codeOf, isShortage } from '../../common/runtime/error-text.ts';
 import type { FaultKind } from '../../registry/records/reports/proxy-reports.ts';
-import type { Attempt } from '../balance/attempt.ts';
+import type { Assignment } from '../balance/assignment.ts';
 import { doubtMs } from '../balance/probe-ration.ts';
 import type { Dialogue } from '../sockets/dialogue.ts';
-import type { Place } from '../sockets/open-instance.ts';
+import type { Endpoint } from '../sockets/open-instance.ts';
 
 /**
- * How a leg ends early. `declined`: the instance says that it has not processed the request.
+ * How an attempt ends early. `declined`: the instance says that it has not processed the request.
  * `stale`: a connection that was used before ended without a byte, perhaps because it was idle.
  * `refused`: nothing listens at the port. `denied`: by an intention. `shortage`: this process lacks descriptors or memory.
  */
 export type Loss = 'declined' | 'stale' | 'broken' | 'timeout' | 'refused' | 'denied' | 'shortage';
 
-export interface LegOwner {
-  answered(leg: Leg): void;
-  lost(leg: Leg, loss: Loss, cause: string): boolean;
+export interface AttemptOwner {
+  answered(attempt: Attempt): void;
+  lost(attempt: Attempt, loss: Loss, cause: string): boolean;
 }
 
-/** The connection that a leg uses. */
+/** The connection that an attempt uses. */
 export interface Link {
   /** Undefined if the system does not tell. */
   linkState(): LinkState | undefined;
@@ -33,25 +33,25 @@ export interface Link {
 }
 
 export interface Candidate {
-  readonly place: Place;
+  readonly place: Endpoint;
   /** Absent for a host that is no instance. */
-  readonly attempt?: Attempt | undefined;
-  /** See `Leg`. */
+  readonly assignment?: Assignment | undefined;
+  /** See `Attempt`. */
   readonly isStandIn?: boolean | undefined;
 }
 
-/** Only its own methods change a leg. */
-export type Leg = Readonly<LegState>;
+/** Only its own methods change an attempt. */
+export type Attempt = Readonly<AttemptState>;
 
-export function newLeg(owner: LegOwner, candidate: Candidate): Leg {
-  return new LegState(owner, candidate);
+export function newAttempt(owner: AttemptOwner, candidate: Candidate): Attempt {
+  return new AttemptState(owner, candidate);
 }
 
-class LegState {
+class AttemptState {
   host: string;
   readonly port: number;
   /** Undefined for a host that is no instance. */
-  readonly attempt: Attempt | undefined;
+  readonly assignment: Assignment | undefined;
   /** The request may have reached the instance. */
   isConnected = false;
   isHeard = false;
@@ -78,13 +78,13 @@ class LegState {
   #bytesAccepted: number | undefined;
   #link: Link | undefined;
   #cancel: (() => void) | undefined;
-  readonly #owner: LegOwner;
+  readonly #owner: AttemptOwner;
 
-  constructor(owner: LegOwner, { attempt, isStandIn = false, place: { host, port } }: Candidate) {
+  constructor(owner: AttemptOwner, { assignment, isStandIn = false, place: { host, port } }: Candidate) {
     this.#owner = owner;
     this.host = host;
     this.port = port;
-    this.attempt = attempt;
+    this.assignment = assignment;
     this.isStandIn = isStandIn;
   }
 
@@ -97,7 +97,7 @@ class LegState {
     [this.isConnected, this.isOnTrial, this.isHeard] = [true, true, isHeard];
   }
 
-  /** Replaces the name of the host, before the leg is opened. */
+  /** Replaces the name of the host, before the attempt is opened. */
   resolved(address: string): void {
     this.host = address;
   }
@@ -110,20 +110,20 @@ class LegState {
     this.hasFailedHedge = true;
   }
 
-  /** The leg uses this connection from now on. */
+  /** The attempt uses this connection from now on. */
   use(link: Link | undefined): void {
     this.#link = link;
   }
 
-  /** `cancel` ends what the protocol does on this leg. It replaces the last one. */
+  /** `cancel` ends what the protocol does on this attempt. It replaces the last one. */
   onCancel(cancel: () => void): void {
     this.#cancel = cancel;
   }
 
-  /** The loop is done with this leg. */
+  /** The loop is done with this attempt. */
   close(): void {
     this.#cancel?.();
-    this.attempt?.closed();
+    this.assignment?.closed();
   }
 
   tick(ms: number): void {
@@ -135,13 +135,13 @@ class LegState {
 
   /** Counts a tick of the client's wait. Returns how long the instance has been frozen, and has accepted no bytes. */
   countFrozen(ms: number): number {
-    if (this.waitedMs === undefined || this.attempt === undefined) return 0;
+    if (this.waitedMs === undefined || this.assignment === undefined) return 0;
     const accepted = this.#link?.linkState()?.bytesAccepted ?? this.bytesSent;
     this.waitedMs = accepted > (this.#bytesAccepted ?? accepted) ? 0 : this.waitedMs + ms;
     this.#bytesAccepted = accepted;
     if (this.waitedMs <= doubtMs) return 0;
-    this.attempt.doubted({ waitedMs: this.waitedMs, isFirst: !this.isHeard });
-    return Math.min(this.waitedMs, this.attempt.frozenMs);
+    this.assignment.doubted({ waitedMs: this.waitedMs, isFirst: !this.isHeard });
+    return Math.min(this.waitedMs, this.assignment.frozenMs);
   }
 
   /** Counts a tick. Returns for how long the destination has certainly not led to the instance. */
@@ -169,14 +169,14 @@ class LegState {
   connected(): void {
     this.isConnected = true;
     this.silentMs = 0;
-    this.attempt?.connected();
+    this.assignment?.connected();
   }
 
   sent(bytes: number): void {
     this.silentMs = 0;
     this.waitedMs ??= 0;
     this.bytesSent += bytes;
-    this.attempt?.sent(bytes);
+    this.assignment?.sent(bytes);
   }
 
   /** With 0 for bytes that are no payload. */
@@ -187,10 +187,10 @@ class LegState {
     this.waitedMs = undefined;
     this.#bytesAccepted = undefined;
     this.bytesReceived += bytes;
-    this.attempt?.received(bytes);
+    this.assignment?.received(bytes);
   }
 
-  /** The client stays with this instance: other legs end, and there will be no more. */
+  /** The client stays with this instance: other attempts end, and there will be no more. */
   answered(): void {
     this.#owner.answered(this);
   }
@@ -199,16 +199,16 @@ class LegState {
   joined(dialogue: Dialogue): void {
     this.#cancel = undefined;
     if (dialogue.isAsked) this.waitedMs ??= 0;
-    this.attempt?.carries(dialogue);
+    this.assignment?.carries(dialogue);
   }
 
   /** Reports the outcome. `error`: why the answer counts against the instance, if it does. */
   judged(error: string | undefined, kind?: FaultKind): void {
-    if (error === undefined) this.attempt?.succeeded();
-    else this.attempt?.failed('error', error, kind);
+    if (error === undefined) this.assignment?.succeeded();
+    else this.assignment?.failed('error', error, kind);
   }
 
-  /** Returns false, and does nothing, if the leg has ended. */
+  /** Returns false, and does nothing, if the attempt has ended. */
   lost(loss: Loss, cause: string): boolean {
     return this.#owner.lost(this, loss, cause);
   }
@@ -222,6 +222,6 @@ class LegState {
   /** Counts the loss against the instance, if that has caused it. */
   blame(loss: Loss, cause: string): void {
     if (loss !== 'broken' && loss !== 'timeout' && loss !== 'refused') return;
-    this.attempt?.failed(this.isConnected && loss !== 'refused' ? loss : 'unreachable', cause);
+    this.assignment?.failed(this.isConnected && loss !== 'refused' ? loss : 'unreachable', cause);
   }
 }

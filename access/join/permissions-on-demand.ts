@@ -10,11 +10,11 @@ import type { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { keyOfDrained } from '../../registry/records/drains/drained-instances.ts';
 import { parseKey } from '../../registry/records/layouts/key-layout.ts';
-import type { RightsAnswer } from '../trust/join-routes.ts';
+import type { PermissionsAnswer } from '../trust/join-routes.ts';
 
-export interface RightsOptions extends TaskEnvironment {
+export interface PermissionsOptions extends TaskEnvironment {
   readonly node: string;
-  readonly ask: (services: readonly string[]) => Promise<RightsAnswer>;
+  readonly ask: (services: readonly string[]) => Promise<PermissionsAnswer>;
   readonly tokenId: () => string;
   /** The host has just joined, so its first write of an instance would be denied. */
   readonly isNew?: boolean;
@@ -27,8 +27,8 @@ const batchMax = 100;
 const answersMax = 10_000;
 const retry = { minMs: 5_000, maxMs: 60_000 } as const;
 
-export class RightsOnDemand {
-  readonly #options: RightsOptions;
+export class PermissionsOnDemand {
+  readonly #options: PermissionsOptions;
   /** By service, for the token with this id. */
   #known = { tokenId: '', answers: new Map<string, 'asked' | 'refused'>() };
   /** The services for the next request, which begins when the last one has ended. */
@@ -39,7 +39,7 @@ export class RightsOnDemand {
   readonly #task: Task;
   #hasAsked = false;
 
-  constructor(options: RightsOptions) {
+  constructor(options: PermissionsOptions) {
     this.#options = options;
     this.#task = new Task(options, {
       name: 'ask for the rights to services',

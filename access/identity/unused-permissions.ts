@@ -11,18 +11,18 @@ import { failedInstanceRecords } from '../../registry/records/leases/failed-reco
 import { holdRecords } from '../../registry/records/leases/held-record.ts';
 import { below, only, type WantedPermission } from '../etcd-roles/wanted-access.ts';
 import { allowsService } from '../trust/join-records.ts';
-import { guardedIn, servicesIn } from './host-rights.ts';
+import { guardedIn, servicesIn } from './host-permissions.ts';
 
 /** A role keeps this many unused rights, so that a few jobs that come back cause no work. */
-export const spareRights = 16;
+export const sparePermissions = 16;
 
 /** What a role has for one name. */
-export interface NamedRight {
+export interface NamedPermission {
   readonly kind: 'service' | 'guarded';
   readonly name: string;
 }
 
-export interface RightRanges {
+export interface PermissionRanges {
   /** In the order in which they go. The last one shows that the role has this right. */
   readonly permissions: readonly WantedPermission[];
   /** The host could neither delete such a key nor renew its lease without the right. */
@@ -32,7 +32,7 @@ export interface RightRanges {
 }
 
 /** All that a role has for services and for intentions. */
-export function rightsIn(role: readonly Permission[], node: string): NamedRight[] {
+export function permissionsIn(role: readonly Permission[], node: string): NamedPermission[] {
   const guarded = new Set(guardedIn(role).map(({ name }) => name));
   return [
     ...servicesIn(role, node).map((name) => ({ kind: 'service', name }) as const),
@@ -41,11 +41,11 @@ export function rightsIn(role: readonly Permission[], node: string): NamedRight[
 }
 
 /** What an operator has granted stays, because the host could not get it back. */
-export function isRegainable(host: HostRecord, { kind, name }: NamedRight): boolean {
+export function isRegainable(host: HostRecord, { kind, name }: NamedPermission): boolean {
   return kind === 'guarded' || (allowsService(host, name) && host.granted?.services.includes(name) !== true);
 }
 
-export function rangesOf(node: string, { kind, name }: NamedRight): RightRanges {
+export function rangesOf(node: string, { kind, name }: NamedPermission): PermissionRanges {
   if (kind === 'guarded') {
     const permissions = [only(callerKey(name, node)), below(`${guardEndpointRecords.prefix}${name}/${node}~`)];
     return { permissions, keys: permissions, traces: [] };
@@ -57,7 +57,7 @@ export function rangesOf(node: string, { kind, name }: NamedRight): RightRanges 
   return { permissions: [marks, instances], keys: [instances], traces: [marks, ...kept] };
 }
 
-export function idOfRight({ kind, name }: NamedRight): string {
+export function idOfPermission({ kind, name }: NamedPermission): string {
   return `${kind} ${name}`;
 }
 
@@ -66,12 +66,12 @@ export function idOfRight({ kind, name }: NamedRight): string {
  * `before` is the `waiting` of the last look. Without any waiting right, the role needs no further look.
  */
 export function sweepOf(
-  unused: readonly NamedRight[],
+  unused: readonly NamedPermission[],
   before: ReadonlySet<string>,
-): { due: NamedRight[]; waiting: Set<string> } {
-  const due = unused.filter((right) => before.has(idOfRight(right)));
-  const young = unused.map(idOfRight).filter((id) => !before.has(id));
-  return { due, waiting: new Set(young.length > spareRights ? young : []) };
+): { due: NamedPermission[]; waiting: Set<string> } {
+  const due = unused.filter((right) => before.has(idOfPermission(right)));
+  const young = unused.map(idOfPermission).filter((id) => !before.has(id));
+  return { due, waiting: new Set(young.length > sparePermissions ? young : []) };
 }
 
 /**
@@ -80,12 +80,12 @@ export function sweepOf(
  */
 export function roomFor(
   host: HostRecord,
-  rights: readonly NamedRight[],
-  { kind, max, wanted }: Pick<NamedRight, 'kind'> & { readonly max: number; readonly wanted: readonly string[] },
-): { lacking: number; candidates: NamedRight[] } {
+  rights: readonly NamedPermission[],
+  { kind, max, wanted }: Pick<NamedPermission, 'kind'> & { readonly max: number; readonly wanted: readonly string[] },
+): { lacking: number; candidates: NamedPermission[] } {
   const ofKind = rights.filter((right) => right.kind === kind);
   const total = new Set([...ofKind.map(({ name }) => name), ...wanted]).size;
   const lacking = Math.max(0, total - Math.max(max, ofKind.length));
-  const mayGo = (right: NamedRight): boolean => !wanted.includes(right.name) && isRegainable(host, right);
+  const mayGo = (right: NamedPermission): boolean => !wanted.includes(right.name) && isRegainable(host, right);
   return { lacking, candidates: lacking === 0 ? [] : ofKind.filter(mayGo) };
 }

@@ -8,10 +8,10 @@ import { declareRecord } from '../declaration.ts';
 import { aged, usageAgeMaxMs } from '../lifetimes.ts';
 
 /** For vacancies and for retirements. */
-export const vacanciesMax = 10_000;
+export const emptyServicesMax = 10_000;
 
 /** Times are wall-clock ms of the keeper. */
-const vacancySchema = v.object({
+const emptyService = v.object({
   name: field.text,
   sinceMs: field.count,
   /** Since when the alarm is on, because the service has callers. */
@@ -19,7 +19,7 @@ const vacancySchema = v.object({
   /** The keeper has seen its retirement. */
   isRetired: field.optionalFlag,
 });
-export type Vacancy = field.Value<typeof vacancySchema>;
+export type EmptyService = field.Value<typeof emptyService>;
 
 /** A service that has lost all its instances. */
 export const emptyServiceRecords = declareRecord({
@@ -31,8 +31,8 @@ export const emptyServiceRecords = declareRecord({
     usageAgeMaxMs,
     'the service lost its last instance, but not while the [alarm](usage.md#services-without-instances) for the service is on',
   ),
-  read(value, label): Parsed<Vacancy> {
-    const parsed = checkedJson(vacancySchema, value);
+  read(value, label): Parsed<EmptyService> {
+    const parsed = checkedJson(emptyService, value);
     return 'problem' in parsed ? parsed : { value: { ...parsed.value, name: parsed.value.name || label } };
   },
   format: ({ name, sinceMs, alarmMs, isRetired }) => JSON.stringify({ name, sinceMs, alarmMs, isRetired }),

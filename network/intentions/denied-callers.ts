@@ -3,7 +3,7 @@
 
 import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
-import { type Sighting, sightingKeptMs } from '../../registry/records/intentions/guard-records.ts';
+import { type DeniedCaller, deniedKeptMs } from '../../registry/records/intentions/guard-records.ts';
 import type { GuardedContainer } from './callers.ts';
 
 const perServiceMax = 100;
@@ -15,9 +15,9 @@ const arrivalMs = 5_000;
 const arrivalsMax = 2_000;
 const coarseMs = 10 * 60_000;
 
-export class Sightings {
+export class DeniedCallers {
   readonly #log: ThrottledLog;
-  readonly #byService = new Map<string, Map<string, Sighting>>();
+  readonly #byService = new Map<string, Map<string, DeniedCaller>>();
   /** By address, the latest container that has had it. */
   readonly #arrivals = new Map<string, { readonly callers: readonly string[]; readonly atMs: number }>();
   #containers: ReadonlySet<string> = new Set();
@@ -27,12 +27,12 @@ export class Sightings {
     this.#log = new ThrottledLog(log, clock, { burst: 10, perSecond: 0.1 });
   }
 
-  get all(): Sighting[] {
+  get all(): DeniedCaller[] {
     return [...this.#byService.values()].flatMap((seen) => [...seen.values()]);
   }
 
   /** With times that rarely change, for the disk. */
-  get coarse(): Sighting[] {
+  get coarse(): DeniedCaller[] {
     return this.all.map((sighting) => ({ ...sighting, lastMs: sighting.lastMs - (sighting.lastMs % coarseMs) }));
   }
 
@@ -49,7 +49,7 @@ export class Sightings {
   }
 
   /** Logs it if it is news, and returns whether it is. */
-  add(sighting: Sighting): boolean {
+  add(sighting: DeniedCaller): boolean {
     if (!this.recall(sighting)) return false;
     const { kind, name, service, wasRefused, who } = sighting;
     const message = `an intention ${wasRefused ? 'refuses' : 'would refuse'} a caller`;
@@ -58,11 +58,11 @@ export class Sightings {
   }
 
   /** Like `add`, without a line in the log. */
-  recall(given: Sighting): boolean {
-    const seen = this.#byService.get(given.service) ?? new Map<string, Sighting>();
+  recall(given: DeniedCaller): boolean {
+    const seen = this.#byService.get(given.service) ?? new Map<string, DeniedCaller>();
     this.#byService.set(given.service, seen);
     const hasRoom = seen.has(idOf(given)) || seen.size < (this.#total < totalMax ? perServiceMax : perServiceMin);
-    const sighting: Sighting = hasRoom
+    const sighting: DeniedCaller = hasRoom
       ? this.#attributed(given)
       : { ...given, kind: 'overflow', who: '', name: '', callers: [] };
     const known = seen.get(idOf(sighting));
@@ -73,10 +73,10 @@ export class Sightings {
   }
 
   /** Forgets old entries, and those that no longer count. */
-  sweep(nowMs: number, counts: (service: string, sighting: Sighting) => boolean): void {
+  sweep(nowMs: number, counts: (service: string, sighting: DeniedCaller) => boolean): void {
     for (const [service, seen] of this.#byService) {
       for (const [id, sighting] of seen) {
-        if (counts(service, sighting) && nowMs - sighting.lastMs < sightingKeptMs) continue;
+        if (counts(service, sighting) && nowMs - sighting.lastMs < deniedKeptMs) continue;
         seen.delete(id);
         this.#total--;
       }
@@ -84,7 +84,7 @@ export class Sightings {
     }
   }
 
-  #attributed(sighting: Sighting): Sighting {
+  #attributed(sighting: DeniedCaller): DeniedCaller {
     const arrival = sighting.callers.length === 0 ? this.#arrivals.get(sighting.who) : undefined;
     return arrival && Math.abs(sighting.lastMs - arrival.atMs) <= arrivalMs
       ? { ...sighting, callers: arrival.callers }
@@ -92,6 +92,6 @@ export class Sightings {
   }
 }
 
-function idOf({ kind, who }: Sighting): string {
+function idOf({ kind, who }: DeniedCaller): string {
   return `${kind} ${who}`;
 }

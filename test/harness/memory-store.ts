@@ -11,9 +11,9 @@ import type {
   Row,
   RowChange,
   ScanOptions,
-} from './key-value-store.ts';
-import { furthest, noPosition, positionKeys } from './reached-position.ts';
-import type { LogPosition } from './wal/log-entry.ts';
+} from '../../server/storage/key-value-store.ts';
+import { furthest, noPosition, positionKeys } from '../../server/storage/reached-position.ts';
+import type { LogPosition } from '../../server/storage/wal/log-entry.ts';
 
 /** Runs tasks later, in the given order: the simulator's disk latency. */
 export type Schedule = (task: () => void) => void;

@@ -1,4 +1,4 @@
-// One attempt at an instance, as the balancer sees it: it is counted from the choice until
+// An instance that the balancer has assigned to one attempt. It is counted from the choice until
 // `closed`, and its outcome is evidence for or against the instance. A slow answer is no evidence,
 // but operators learn of one that is overdue.
 
@@ -7,12 +7,12 @@ import type { LogFields } from '../../common/log.ts';
 import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
-import { isAtPort } from '../../registry/records/instances/named-ports.ts';
+import { isAtPort } from '../../registry/records/instances/port-views.ts';
 import type { FaultKind } from '../../registry/records/reports/proxy-reports.ts';
 import { isHiddenBy } from '../../registry/records/routing/split.ts';
 import type { Outcome } from '../../registry/usage/traffic-reporter.ts';
 import type { Dialogue } from '../sockets/dialogue.ts';
-import type { Place } from '../sockets/open-instance.ts';
+import type { Endpoint } from '../sockets/open-instance.ts';
 import type { InstanceLoad } from './instance-load.ts';
 import type { Wait } from './probe-ration.ts';
 import type { Rotation } from './rotation.ts';
@@ -33,7 +33,7 @@ const formerForMs = 60_000;
 
 export interface AttemptEnvironment extends TaskEnvironment {
   /** Probes an instance: resolves when it is not, or no longer, frozen. */
-  readonly thawed?: ((place: Place) => Promise<void>) | undefined;
+  readonly thawed?: ((place: Endpoint) => Promise<void>) | undefined;
   /** For operators. It has no effect on the choice of instances. */
   readonly onOutcome?: ((service: ServiceLoad, load: InstanceLoad, outcome: Outcome) => void) | undefined;
   /** See `Attempt.unserved`. */
@@ -49,7 +49,7 @@ interface Choice {
   readonly nowMs: number;
 }
 
-export class Attempt {
+export class Assignment {
   readonly instance: Instance;
   readonly load: InstanceLoad;
   /** Where to connect: an IP address, or a host name that has not been resolved yet. */
@@ -157,7 +157,7 @@ export class Attempt {
   stillRefuses(): void {
     const nowMs = this.#environment.clock.monotonicMs();
     if (this.load.pauseLeftMs(nowMs) > 0) return;
-    const again = new Attempt(this.#environment, { ...this.#choice, nowMs });
+    const again = new Assignment(this.#environment, { ...this.#choice, nowMs });
     again.failed('unreachable', 'the connection of a probe was refused');
     again.closed();
   }

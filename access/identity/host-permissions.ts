@@ -5,11 +5,11 @@
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
 import type { Permission } from '../../common/wire/api/generated/messages.ts';
 import {
+  type HostPermissions,
   type HostRecord,
-  type HostRights,
   hostRecords,
   removalRecords,
-  type SharedRights,
+  type SharedPermissions,
 } from '../../registry/records/access/join-records.ts';
 import { instancePrefix } from '../../registry/records/layouts/instance-slot.ts';
 import { parseKey } from '../../registry/records/layouts/key-layout.ts';
@@ -21,18 +21,18 @@ import { agentUser, joinedHostAccess, linkAccess, type WantedAccess } from '../e
 import { allowsService } from '../trust/join-records.ts';
 import type { Change, KnownRecords } from './known-records.ts';
 
-export const noRights: HostRights = { services: [], kv: false };
+export const noPermissions: HostPermissions = { services: [], kv: false };
 const flags = ['kv', 'acl', 'queries'] as const;
 
 /** What `combined` keeps of the services. Beyond it, the oldest can no longer be told from grants. */
 const patternsMax = 1_000;
 
-export function rightsOf({ services, kv, acl, queries }: HostRights): HostRights {
+export function permissionsOf({ services, kv, acl, queries }: HostPermissions): HostPermissions {
   return { services, kv, acl, queries };
 }
 
-export function combined(...all: readonly (HostRights | undefined)[]): HostRights {
-  const has = (flag: keyof SharedRights): boolean => all.some((rights) => rights?.[flag] === true);
+export function combined(...all: readonly (HostPermissions | undefined)[]): HostPermissions {
+  const has = (flag: keyof SharedPermissions): boolean => all.some((rights) => rights?.[flag] === true);
   const services = [...new Set(all.flatMap((rights) => rights?.services ?? []))].slice(-patternsMax);
   return { services, kv: has('kv'), acl: has('acl'), queries: has('queries') };
 }
@@ -55,19 +55,19 @@ export function guardedIn(role: readonly Permission[]): { readonly name: string;
 }
 
 /** A host may be a caller under each name under which it may register. */
-export function allowsGuarded(host: HostRights, granted: readonly string[], label: string): boolean {
+export function allowsGuarded(host: HostPermissions, granted: readonly string[], label: string): boolean {
   return allowsService(host, label) || granted.some((service) => labelOfService(service) === label);
 }
 
 /** What an operator has granted to this host, and has not taken back. */
-export function grantedIn(role: readonly Permission[], node: string, host: HostRecord): HostRights {
-  const { granted = noRights } = host;
+export function grantedIn(role: readonly Permission[], node: string, host: HostRecord): HostPermissions {
+  const { granted = noPermissions } = host;
   const ofTokens = combined(host.formerRights, host);
   const present = new Set(role.map(idOf));
-  const basic = new Set(permissionsOf(node, noRights).map(idOf));
-  const has = (flag: keyof SharedRights): boolean => {
+  const basic = new Set(rangesOf(node, noPermissions).map(idOf));
+  const has = (flag: keyof SharedPermissions): boolean => {
     // A role from an earlier release may have only the first permission of a right.
-    const first = permissionsOf(node, { ...noRights, [flag]: true }).find((each) => !basic.has(idOf(each)));
+    const first = rangesOf(node, { ...noPermissions, [flag]: true }).find((each) => !basic.has(idOf(each)));
     return first !== undefined && present.has(idOf(first));
   };
   const services = servicesIn(role, node).filter(
@@ -99,14 +99,14 @@ export function excessIn(
   node: string,
   host: HostRecord,
 ): { permissions: KeyRange[]; keys: KeyRange[] } {
-  const { formerRights, granted = noRights } = host;
+  const { formerRights, granted = noPermissions } = host;
   if (formerRights === undefined) return { permissions: [], keys: [] };
   const all = servicesIn(role, node);
   const kept = all.filter((name) => allowsService(host, name) || granted.services.includes(name));
   const lost = all.filter((name) => allowsService(formerRights, name) && !kept.includes(name));
   const due = combined(host, granted);
-  const allowed = new Set(permissionsOf(node, { ...due, services: kept }).map(idOf));
-  const former = new Set(permissionsOf(node, { ...formerRights, services: lost }).map(idOf));
+  const allowed = new Set(rangesOf(node, { ...due, services: kept }).map(idOf));
+  const former = new Set(rangesOf(node, { ...formerRights, services: lost }).map(idOf));
   const permissions = role.filter((each) => former.has(idOf(each)) && !allowed.has(idOf(each)));
   // A single key that its owner may not write would keep it from renewing its lease.
   const copies = isSyncNode(node) && !due.queries && permissions.length > 0 ? [copiedQueriesPrefix(node)] : [];
@@ -123,7 +123,7 @@ export function excessIn(
 }
 
 /** `rights.services` are names here, not patterns. */
-function permissionsOf(node: string, rights: HostRights): readonly KeyRange[] {
+function rangesOf(node: string, rights: HostPermissions): readonly KeyRange[] {
   return joinedHostAccess(node, rights.services, { ...rights, foreignPrefixes: [] }).roles.get(agentUser(node))!;
 }
 

@@ -7,34 +7,34 @@ import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { put } from '../../common/wire/api/txn.ts';
 import type { Reach } from '../../registry/keeper/tcp-reach.ts';
 import {
+  type Endpoint,
+  endpointKey,
   guardEndpointRecords,
   noNode,
-  type Place,
-  parsePlaceName,
-  placeKey,
+  parseEndpointName,
 } from '../../registry/records/intentions/guard-records.ts';
 import { nodeRecords } from '../../registry/records/nodes/node.ts';
 import type { JoinStore } from './join-store.ts';
 
-export const leftPlacesEveryMs = 10_000;
+export const leftEndpointsEveryMs = 10_000;
 /** The instance or its machine may only be restarting. */
 const silentMsMax = 600_000;
 /** For the puts of a transaction, and for the probes that run at once. */
 const batchMax = 32;
 
 /** The value of a place that was left is the name of its former node. */
-type StoredPlace = Place & Readonly<Record<'key' | 'node' | 'service' | 'value', string>>;
+type StoredEndpoint = Endpoint & Readonly<Record<'key' | 'node' | 'service' | 'value', string>>;
 
 /** Call this before the places of the node are deleted. */
-export async function leavePlaces(store: JoinStore, node: string, services: readonly string[]): Promise<void> {
-  const places: StoredPlace[] = [];
-  for (const name of new Set(services)) places.push(...(await readPlaces(store, `${name}/${node}~`)));
-  const puts = places.map((place) => put(placeKey(place.service, noNode, place), node));
+export async function leaveEndpoints(store: JoinStore, node: string, services: readonly string[]): Promise<void> {
+  const places: StoredEndpoint[] = [];
+  for (const name of new Set(services)) places.push(...(await readEndpoints(store, `${name}/${node}~`)));
+  const puts = places.map((place) => put(endpointKey(place.service, noNode, place), node));
   for (let at = 0; at < puts.length; at += batchMax)
     await store.service.txn(TxnRequest.create({ success: puts.slice(at, at + batchMax) }), store.call());
 }
 
-export interface LeftPlacesOptions {
+export interface LeftEndpointsOptions {
   readonly log: Logger;
   readonly nowMs: number;
   readonly reach: (address: string, port: number) => Promise<Reach>;
@@ -46,26 +46,26 @@ export interface LeftPlacesOptions {
 export type Silences = ReadonlyMap<string, number>;
 
 /** Deletes those whose port has long been silent or closed, or whose address belongs to a registered host again. */
-export async function dropLeftPlaces(
+export async function dropLeftEndpoints(
   store: JoinStore,
   before: Silences,
-  options: LeftPlacesOptions,
+  options: LeftEndpointsOptions,
 ): Promise<Silences> {
   const { isRemoved, log, nowMs, reach } = options;
   const silences = new Map<string, number>();
-  const places = await readPlaces(store, '');
+  const places = await readEndpoints(store, '');
   const left = places.filter(({ node }) => node === noNode);
   if (left.length === 0) return silences;
   const taken = new Set(places.flatMap(({ address, node }) => (node === noNode || isRemoved(node) ? [] : address)));
   for (const { address, name } of await nodeRecords.values(store)) if (!isRemoved(name)) taken.add(address);
   // The core nodes may reach only one of the addresses at which a machine has a port.
-  const portOf = ({ key, port, value }: StoredPlace): string => (value === '' ? key : `${value} ${port}`);
+  const portOf = ({ key, port, value }: StoredEndpoint): string => (value === '' ? key : `${value} ${port}`);
   const inUse = new Set<string>();
-  const probe = async (place: StoredPlace): Promise<void> => {
+  const probe = async (place: StoredEndpoint): Promise<void> => {
     if (!taken.has(place.address) && (await reach(place.address, place.port)) !== 'dead') inUse.add(portOf(place));
   };
   for (let at = 0; at < left.length; at += batchMax) await Promise.all(left.slice(at, at + batchMax).map(probe));
-  const review = async (place: StoredPlace): Promise<void> => {
+  const review = async (place: StoredEndpoint): Promise<void> => {
     const { address, key, port, service } = place;
     if (!taken.has(address)) {
       if (!inUse.has(portOf(place))) silences.set(key, before.get(key) ?? nowMs);
@@ -78,10 +78,10 @@ export async function dropLeftPlaces(
   return silences;
 }
 
-async function readPlaces(store: JoinStore, start: string): Promise<StoredPlace[]> {
+async function readEndpoints(store: JoinStore, start: string): Promise<StoredEndpoint[]> {
   return (await guardEndpointRecords.list(store, { below: start })).flatMap(({ key, name, record }) => {
     const [service = '', rest = ''] = name.split('/');
-    const place = parsePlaceName(rest);
+    const place = parseEndpointName(rest);
     return place === undefined ? [] : { ...place, key: String(key), service, value: record };
   });
 }

@@ -4,19 +4,19 @@
 import { formatHostPort } from '../../common/config/host-port.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { AccessRecord } from '../access-log.ts';
-import type { Attempt } from '../balance/attempt.ts';
+import type { Assignment } from '../balance/assignment.ts';
 import { type SavedInstance, savedInstance } from '../balance/saved-instance.ts';
-import type { Place } from '../sockets/open-instance.ts';
-import type { Leg, Loss } from './leg.ts';
+import type { Endpoint } from '../sockets/open-instance.ts';
+import type { Attempt, Loss } from './attempt.ts';
 import type { Opening, Progress } from './next-step.ts';
 import type { Failure, Plan } from './work.ts';
 
 /** Work at an instance, as the next process gets it. Later releases read it, so fields may only be added. */
 export interface SavedWork extends Pick<Plan, 'address' | 'limits' | 'sender' | 'target'> {
-  readonly place: Place;
+  readonly place: Endpoint;
   /** Absent for a host that is no instance. */
   readonly instance?: SavedInstance | undefined;
-  /** See `Leg`. Releases up to 0.4.0 do not save it. */
+  /** See `Attempt`. Releases up to 0.4.0 do not save it. */
   readonly isStandIn?: boolean;
   readonly record: AccessRecord;
   readonly ageMs: number;
@@ -30,18 +30,18 @@ export interface SavedWork extends Pick<Plan, 'address' | 'limits' | 'sender' | 
 const trialsMax = 2;
 const none: readonly never[] = [];
 
-export class Journey implements Progress {
-  /** The open legs: one, or two while the work is hedged. */
-  legs: readonly Leg[] = none;
-  /** The leg that has answered, or else the newest. */
-  latest: Leg | undefined;
-  legCount = 0;
+export class History implements Progress {
+  /** The open attempts: one, or two while the work is hedged. */
+  active: readonly Attempt[] = none;
+  /** The attempt that has answered, or else the newest. */
+  latest: Attempt | undefined;
+  attemptCount = 0;
   deliveries = 0;
   isPaid = false;
   failure: Failure | undefined;
   denial: Progress['denial'];
   /** The attempts whose instances have refused the connection. */
-  refusers: readonly Attempt[] = none;
+  refusers: readonly Assignment[] = none;
   isOver = false;
   /** The next process writes the line of the access log. */
   isSaved = false;
@@ -62,29 +62,30 @@ export class Journey implements Progress {
     return this.#answeredMs !== undefined;
   }
 
-  get openLegs(): number {
-    return this.legs.length;
+  get openAttempts(): number {
+    return this.active.length;
   }
 
-  /** Whether a leg may be dialed although the gate guesses that its receiver refuses it. */
+  /** Whether an attempt may be dialed although the gate guesses that its receiver refuses it. */
   get mayTry(): boolean {
     return this.#unansweredTrials < trialsMax;
   }
 
-  opened(leg: Leg, { kind }: Pick<Opening, 'kind'>): void {
-    this.legs = this.legs.length === 0 ? [leg] : [...this.legs, leg];
-    this.legCount++;
-    this.latest = leg;
+  opened(attempt: Attempt, { kind }: Pick<Opening, 'kind'>): void {
+    this.active = this.active.length === 0 ? [attempt] : [...this.active, attempt];
+    this.attemptCount++;
+    this.latest = attempt;
     this.isPaid ||= kind !== 'connect';
   }
 
-  ended(leg: Leg): void {
-    this.legs = this.legs.length === 1 && this.legs[0] === leg ? none : this.legs.filter((other) => other !== leg);
+  ended(attempt: Attempt): void {
+    this.active =
+      this.active.length === 1 && this.active[0] === attempt ? none : this.active.filter((other) => other !== attempt);
   }
 
   /** Returns whether the instance may have processed the work. */
-  lost({ attempt, isConnected }: Leg, loss: Loss, cause: string): boolean {
-    if (loss === 'refused' && attempt !== undefined) this.refusers = [...this.refusers, attempt];
+  lost({ assignment, isConnected }: Attempt, loss: Loss, cause: string): boolean {
+    if (loss === 'refused' && assignment !== undefined) this.refusers = [...this.refusers, assignment];
     if (loss === 'shortage') this.failure ??= { kind: 'full', cause };
     if (!isConnected || loss === 'declined') return false;
     this.deliveries++;
@@ -96,7 +97,7 @@ export class Journey implements Progress {
     this.denial = denial;
   }
 
-  /** The SYN of a leg on trial got no answer. */
+  /** The SYN of an attempt on trial got no answer. */
   trialDropped(): void {
     this.#unansweredTrials++;
   }
@@ -105,28 +106,28 @@ export class Journey implements Progress {
     this.isOver = true;
   }
 
-  /** Forgets the legs that were denied provisionally. */
+  /** Forgets the attempts that were denied provisionally. */
   startOver(): void {
     this.denial = undefined;
-    this.legCount = 0;
+    this.attemptCount = 0;
   }
 
-  answered(leg: Leg): void {
+  answered(attempt: Attempt): void {
     this.#answeredMs = this.#ageMs;
-    this.latest = leg;
+    this.latest = attempt;
   }
 
-  /** Continues the journey of an earlier process on `leg`. */
-  resume({ ageMs, answeredMs }: SavedWork, leg: Leg): void {
+  /** Continues the history of an earlier process on `attempt`. */
+  resume({ ageMs, answeredMs }: SavedWork, attempt: Attempt): void {
     this.#beganMs -= ageMs;
     this.#answeredMs = answeredMs;
-    this.opened(leg, { kind: 'connect' });
+    this.opened(attempt, { kind: 'connect' });
   }
 
   /** `record`: the fields of the protocol. */
-  save(record: AccessRecord, leg = this.latest!): SavedWork {
+  save(record: AccessRecord, attempt = this.latest!): SavedWork {
     const { address, limits, sender, target } = this.#plan;
-    const { attempt, bytesReceived, bytesSent, host, isStandIn, port } = leg;
+    const { assignment, bytesReceived, bytesSent, host, isStandIn, port } = attempt;
     this.isSaved = true;
     return {
       target,
@@ -134,7 +135,7 @@ export class Journey implements Progress {
       address,
       sender,
       place: { host, port },
-      instance: attempt && savedInstance(attempt.instance),
+      instance: assignment && savedInstance(assignment.instance),
       isStandIn,
       record,
       ageMs: this.#ageMs,
@@ -146,18 +147,18 @@ export class Journey implements Progress {
 
   line(record: AccessRecord, problem: string | undefined): AccessRecord {
     const { target } = this.#plan;
-    const [leg, ageMs] = [this.latest, this.#ageMs];
+    const [attempt, ageMs] = [this.latest, this.#ageMs];
     return {
       time: new Date(this.#clock.wallMs()).toISOString(),
       ...record,
       ...('service' in target ? { service: target.service, tag: target.tag, port: target.portName } : {}),
-      instance: leg?.attempt?.instance.id,
-      upstream: leg && formatHostPort(leg),
-      attempts: this.legCount,
+      instance: attempt?.assignment?.instance.id,
+      upstream: attempt && formatHostPort(attempt),
+      attempts: this.attemptCount,
       openedMs: toMicrosecond(this.#answeredMs ?? ageMs),
       durationMs: toMicrosecond(ageMs),
-      bytesReceived: leg?.bytesSent ?? 0,
-      bytesSent: leg?.bytesReceived ?? 0,
+      bytesReceived: attempt?.bytesSent ?? 0,
+      bytesSent: attempt?.bytesReceived ?? 0,
       problem,
     };
   }
