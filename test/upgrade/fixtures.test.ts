@@ -2,11 +2,9 @@
 // whose names begin with `write-`.
 
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
 import test, { type ExecutionContext } from 'ava';
-import { extract } from 'tar-stream';
 import { silentLogger } from '../../common/log.ts';
 import { dataFormat } from '../../common/runtime/disk/data-format.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
@@ -20,36 +18,16 @@ import { usageRecords } from '../../registry/records/reports/usage-record.ts';
 import { eventually } from '../harness/eventually.ts';
 import { missingIsolation } from '../harness/isolated-machine.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
-import { execute, memoryDirectory, rollcallBin, temporaryDirectory } from '../harness/rollcall.ts';
+import { execute, rollcallBin, temporaryDirectory } from '../harness/rollcall.ts';
 import { missingTools, testUnless } from '../harness/tools.ts';
 import { echo, surprises } from '../intentions/programs.ts';
 import { dial, resolve } from '../virtual/virtual-world.ts';
+import { extracted, named } from './fixture-files.ts';
 import { database, outputsOf, startCore, startHosts, users } from './guarded-site.ts';
 import { base64, Installation, plain } from './installation.ts';
 import { type JoinedExpected, namespaceFlags } from './joined-site.ts';
 import { accessData, agentData, type Expected, history, loginData, routingData, storeData } from './stored-data.ts';
 import { ports, type VirtualExpected, VirtualSite, virtualNames } from './virtual-site.ts';
-
-const fixtures = join(import.meta.dirname, '../../../test/upgrade/fixtures');
-
-const named = (prefix: string): string[] => readdirSync(fixtures).filter((name) => name.startsWith(prefix));
-
-async function extracted<T>(
-  t: ExecutionContext,
-  name: string,
-  directory = memoryDirectory(t),
-): Promise<{ directory: string; expected: T }> {
-  const entries = extract();
-  entries.end(gunzipSync(readFileSync(join(fixtures, name))));
-  for await (const entry of entries) {
-    const path = join(directory, entry.header.name);
-    const chunks: Buffer[] = [];
-    for await (const chunk of entry) chunks.push(chunk as Buffer);
-    if (entry.header.type === 'directory') mkdirSync(path, { recursive: true });
-    else writeFileSync(path, Buffer.concat(chunks));
-  }
-  return { directory, expected: JSON.parse(readFileSync(join(directory, 'expected.json'), 'utf8')) as T };
-}
 
 async function unpacked(t: ExecutionContext, name: string): Promise<{ at: Installation; expected: Expected }> {
   const { directory, expected } = await extracted<Expected>(t, name);

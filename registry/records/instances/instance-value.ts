@@ -65,8 +65,8 @@ export function parseInstanceValue(value: string | Buffer, defaults: InstanceDef
   const text = value.toString().trim();
   if (text === '') return problem('value is empty; expected a JSON object or host:port');
   try {
-    if (!text.startsWith('{')) return { instance: bareInstance(bareText(text), defaults) };
-    return { instance: instanceFrom(parseJson(text), defaults) };
+    const fields = text.startsWith('{') ? parseJson(text) : undefined;
+    return { instance: isMapping(fields) ? instanceFrom(fields, defaults) : bareInstance(bareText(text), defaults) };
   } catch (error) {
     if (error instanceof ValueProblem) return problem(error.message);
     throw error;
@@ -118,7 +118,7 @@ function problem(text: string): { readonly problem: string } {
   return { problem: text };
 }
 
-function parseJson(text: string): Record<string, unknown> {
+function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch (error) {
@@ -129,7 +129,7 @@ function parseJson(text: string): Record<string, unknown> {
 /** A JSON string counts as its content, because some tools quote the values that they put. */
 function bareText(text: string): string {
   if (!text.startsWith('"')) return text;
-  const inner: unknown = parseJson(text);
+  const inner = parseJson(text);
   return typeof inner === 'string' ? inner.trim() : text;
 }
 

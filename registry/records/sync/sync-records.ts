@@ -39,8 +39,8 @@ export const syncRecords = declareKey({
 
 /** The election key of a sync. */
 export const syncLeaderRecords = syncRecords.part('NODE/leader', {
-  /** The name and the random id of the elected replica. */
-  schema: v.object({ name: field.optionalString, copy: field.optionalString }),
+  /** The name of the elected replica, the time of its election, and its random id. */
+  schema: v.object({ name: field.optionalString, since: field.optionalNumber, copy: field.optionalString }),
   unreadable: 'empty',
 });
 
