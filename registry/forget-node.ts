@@ -1,5 +1,5 @@
 // Removes the records of a failed host before their time is over, for the command and for Consul's
-// API. The last values of its node and instances belong to one lease; record-kinds.ts says what else
+// API. The last values of its node and instances belong to one lease; the declarations say what else
 // outlives a host. A host that is not failed yet can be marked instead.
 
 import { eachKey, type ReadPage } from '../common/client/pages.ts';

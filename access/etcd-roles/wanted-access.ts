@@ -1,7 +1,7 @@
 // The users and roles with which each part of Rollcall can do its work and nothing else. Keys of
 // instances begin with the service, so a role for all services of one host is impossible: an agent
 // needs a permission for each service that its host runs.
-// registry/records/record-kinds.ts says who writes each kind of key.
+// The declarations in registry/records say who writes each kind of key.
 //
 // Agents and readers may also read the prefixes of other systems' layouts, such as /skydns/local/*.
 // A role that is set to read such a prefix cannot tell that a name is unknown without that right.

@@ -1,4 +1,4 @@
-// Takes out of a record the fields that record-kinds.ts declares as secret. Everything that shows stored records to
+// Takes out of a record the fields that its declaration calls secret. Everything that shows stored records to
 // a client reads them through this, whatever rights the client has. Pure.
 
 import { objectIn } from '../../common/runtime/json-in.ts';

@@ -1,4 +1,4 @@
-// The one task that ends keys by their age or their owner, as record-kinds.ts declares. It keeps the calendar,
+// The one task that ends keys by their age or their owner, as their declarations say. It keeps the calendar,
 // reads each kind, and deletes the keys that are due. DESIGN.md has the rules, and says who runs it.
 
 import { eachKey } from '../../common/client/pages.ts';

@@ -1,6 +1,6 @@
-// The store of the state machine: ordered rows, changed in atomic batches. Two implementations
-// (rocksdb-store.ts, memory-store.ts) share one contract suite. The store does not know what a row
-// means (keys.ts does), apart from the applied position, or when to flush (the replica does). Keys are ordered bytewise. The caller
+// The store of the state machine: ordered rows, changed in atomic batches. rocksdb-store.ts and the simulator's
+// store in memory share one contract suite. The store does not know what a row means (keys.ts does), apart from
+// the applied position, or when to flush (the replica does). Keys are ordered bytewise. The caller
 // must not change a buffer that it has passed in until the call's promise settles; a buffer that
 // the store returns belongs to the caller.
 
