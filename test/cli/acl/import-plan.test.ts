@@ -164,7 +164,7 @@ test('a read is refused if the policies keep changing, or if a token cannot be r
     if (path.startsWith('acl/policies')) return [{ ID: managementPolicy.id, ModifyIndex: nextIndex() }];
     if (path.startsWith('acl/tokens')) return [{ AccessorID: anonymousToken.id }];
     if (path.endsWith(anonymousToken.id) && index === 0) throw new ConsulError(500, 'No cluster leader');
-    return /^acl\/(roles|auth-methods|binding-rules)/.test(path) ? [] : {};
+    return /^acl\/(roles|auth-methods|binding-rules)/.test(path) ? [] : { ID: managementPolicy.id };
   };
 
   await t.throwsAsync(readConsulAcls(consulWith(answers(() => 1))), { message: /No cluster leader/ });

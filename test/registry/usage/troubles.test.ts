@@ -160,7 +160,7 @@ test('a host has one voice, whatever it writes', async (t) => {
   for (const lease of [1, 2, 3]) {
     world.etcd.put(
       `/rollcall/answering/host-on-h1~${lease}`,
-      JSON.stringify({ name: `host on x${lease}`, complaints }),
+      JSON.stringify({ name: `host on x${lease}`, revision: 1, complaints }),
     );
   }
   t.deepEqual(await world.troubles(), ['web-1: 1 of 2 hosts sees errors: 100 % 5xx']);
