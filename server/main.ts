@@ -59,6 +59,7 @@ import { proxyInstead } from './proxy-mode/proxy-instead.ts';
 export { adaptSettings as adapt } from './options/adapt-settings.ts';
 export { options } from './options/server-options.ts';
 
+/** For `rollcall validate`: throws if the settings are invalid. Placeholders stand in for the files of a join. */
 export function check(values: ServerValues): void {
   if (!wantsToJoin(values)) return void (values.proxy === 'off' ? serverConfig : proxyModeConfig)(values);
   checkJoining(values);
@@ -80,8 +81,9 @@ interface Setup {
   readonly environment: RoleEnvironment;
   readonly metrics: ServerMetrics;
   readonly audit: OpenedAudit;
-  /** Undefined for a node that was set up by hand. */
+  /** The identity and settings that `--init` or `--join` gave this node. Undefined if it was set up by hand. */
   readonly entered: EnteredCluster | undefined;
+  /** The connections of joined hosts. Its `objection` refuses the certificate of a removed host. */
   readonly connections: HostConnections;
 }
 
@@ -95,6 +97,7 @@ export async function start(values: ServerValues, environment: RoleEnvironment):
   return rejoining((lostId) => startMember(values, environment, lostId));
 }
 
+/** `lostId` is the id that this node has had if the cluster removed it before it had started. It then joins again. */
 async function startMember(
   values: ServerValues,
   environment: RoleEnvironment,
@@ -177,6 +180,7 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningMember>
     environment,
   );
   const isConnected = (member: bigint): boolean => links.forNode.connectedSince(member) !== undefined;
+  // What only a node of a joined cluster runs: the routes for joining, the CA and the keeper.
   const joined: JoinedNode | undefined =
     entered &&
     openJoinedNode({
@@ -263,6 +267,7 @@ function running(
     void freeing.stop();
     await joined?.close();
     await node.handOver();
+    // A single member leaves its listening sockets with systemd, so clients wait for its next process.
     if (node.membership.members.length === 1) await keepForNext();
     dashboard.close();
     // Clients get the answers of calls in progress, and learn at the end of their streams that the

@@ -1,5 +1,6 @@
-// What intentions need to know of one container: which caller it is, its gaps, and every port that leads
-// to its services. Neighbors can route to its own address, and a port can be published more than once. Pure.
+// What intentions need to know of one container: which callers it is, the paths to it that the guard cannot
+// close (gaps), and every port that leads to its services. Those are more than the registered ports, because
+// neighbors can route to the container's own address, and a port can be published more than once. Pure.
 
 import { canonicalAddress } from '../../common/host/network.ts';
 import type { Gap, GuardedContainer } from '../../network/intentions/callers.ts';
@@ -12,42 +13,62 @@ import type { InspectedContainer } from './inspected-container.ts';
 /** The addresses behind docker_gwbridge are an entry of their own, because no other machine sees them. */
 export function guardedContainers(
   container: InspectedContainer,
-  { services, suffixed }: ContainerServices,
+  registered: ContainerServices,
   { hostAddress, internal }: ContainerRules,
 ): GuardedContainer[] {
-  const { address, gatewayAddresses = [], isRunning, name, otherAddresses = [], ports, variables } = container;
+  const { address, gatewayAddresses = [], isRunning, name, otherAddresses = [], variables } = container;
   const canonical = (all: readonly string[]): string[] =>
     container.isRootless ? [] : all.flatMap((each) => canonicalAddress(each) ?? []);
   const [addresses, hidden] = [canonical([address, ...otherAddresses]), canonical(gatewayAddresses)];
-  const offers = services.flatMap(({ definition }) => {
-    const service = labelOfService(definition.service);
-    const isRegistered = ({ port }: { readonly port: number }): boolean => port === definition.port;
-    const offer = (host: string, port: number): Offer => ({ service, host, port, isTrusted: false, isAside: true });
-    const aside = ports
-      .filter((each) => (internal ? [each] : each.bindings).some(isRegistered))
-      .flatMap(({ bindings, port }) => [
-        ...[...addresses, ...hidden].map((host) => offer(host, port)),
-        ...bindings.flatMap((it) => (internal || !isRegistered(it) ? offer(it.address || '0.0.0.0', it.port) : [])),
-      ]);
-    // A container that is paused or stopping has no registration, but its port is still open.
-    return isRunning ? aside : [...aside, offer(definition.address || '0.0.0.0', definition.port)];
-  });
+  const offers = offersOf(container, registered, { ownAddresses: [...addresses, ...hidden], isInternal: internal });
   const cause = bypassOf(container, hostAddress?.());
   const bypass = cause && `container ${name} ${cause}`;
-  const gaps = services.flatMap(({ definition: { address: host, port, service } }): Gap[] =>
-    bypass ? [{ service: labelOfService(service), text: bypass, instance: { host, port } }] : [],
-  );
-  for (const [port, plain] of suffixed) {
-    const [service, unless] = [labelOfService(plain), labelOfService(`${plain}-${port}`)];
-    const text = `container ${name} registers port ${port} as ${unless}, which has no intention: set SERVICE_${port}_NAME`;
-    if (!services.some((it) => labelOfService(it.definition.service) === service)) gaps.push({ service, text, unless });
-  }
+  const gaps = gapsOf(name, registered, bypass);
   const names = [...variables].flatMap(([key, value]) => (/^SERVICE_(\d+_)?NAME$/i.test(key) && value) || []);
   const callers = names.map(labelOfService);
+  // Callers are admitted by their address, so a container without one of its own cannot be a caller.
   const isRefused = isRunning && callers.length > 0 && addresses.length + hidden.length === 0;
   const refusal = isRefused && { refusedCallers: { container: name, names: [...new Set(callers)] } };
   return [
     { addresses, isRouted: internal, callers: addresses.length > 0 ? callers : [], offers, gaps, bypass, ...refusal },
     { addresses: hidden, isRouted: false, callers, offers: [], gaps: [] },
   ].filter((it) => 'refusedCallers' in it || it.addresses.length + it.offers.length + it.gaps.length > 0);
+}
+
+/**
+ * The ports that lead to the services, apart from those that are registered. `isInternal`: services are registered
+ * with the container's own address and port, and not with a port that is published on the host.
+ */
+function offersOf(
+  { isRunning, ports }: InspectedContainer,
+  { services }: ContainerServices,
+  { isInternal, ownAddresses }: { readonly isInternal: boolean; readonly ownAddresses: readonly string[] },
+): Offer[] {
+  return services.flatMap(({ definition }) => {
+    const service = labelOfService(definition.service);
+    const isRegistered = ({ port }: { readonly port: number }): boolean => port === definition.port;
+    const offer = (host: string, port: number): Offer => ({ service, host, port, isTrusted: false, isAside: true });
+    const portsOfService = ports.filter((each) => (isInternal ? isRegistered(each) : each.bindings.some(isRegistered)));
+    const others = portsOfService.flatMap(({ bindings, port }) => [
+      ...ownAddresses.map((host) => offer(host, port)),
+      ...bindings.filter((it) => isInternal || !isRegistered(it)).map((it) => offer(it.address || '0.0.0.0', it.port)),
+    ]);
+    // A container that is paused or stopping has no registration, but its port is still open.
+    return isRunning ? others : [...others, offer(definition.address || '0.0.0.0', definition.port)];
+  });
+}
+
+/** `bypass` says how the container's network avoids the guard, which opens a gap for each of its services. */
+function gapsOf(container: string, { services, suffixed }: ContainerServices, bypass: string | undefined): Gap[] {
+  const gaps = services.flatMap(({ definition: { address: host, port, service } }): Gap[] =>
+    bypass ? [{ service: labelOfService(service), text: bypass, instance: { host, port } }] : [],
+  );
+  // With several ports, `web` is registered as `web-80` and so on, which an intention for `web` does not cover.
+  for (const [port, plain] of suffixed) {
+    const [service, withPort] = [labelOfService(plain), labelOfService(`${plain}-${port}`)];
+    if (services.some((it) => labelOfService(it.definition.service) === service)) continue;
+    const text = `container ${container} registers port ${port} as ${withPort}, which has no intention: set SERVICE_${port}_NAME`;
+    gaps.push({ service, text, unless: withPort });
+  }
+  return gaps;
 }

@@ -20,7 +20,7 @@ export interface Denied {
   readonly change: RecordChange;
 }
 
-/** The first change of each service that the cluster would refuse. */
+/** One change of each service that the cluster would refuse. */
 export async function deniedChanges(session: Session, plans: readonly ServicePlan[]): Promise<Denied[]> {
   const denied: Denied[] = [];
   for (const batch of batchesOf(plans)) {

@@ -114,7 +114,7 @@ export class PartialFeed {
 
   /** Whether instances of this service may have expired just before it was read. Begins to find that out. */
   hasUnseenExpiries(label: string): boolean {
-    return this.#partial?.expiries.areUnseen(this.#partial.followed(label)) === true;
+    return this.#partial?.expiries.pollFor(this.#partial.followed(label)) === true;
   }
 
   /** Counts as a use of the topic, unless it is a service that does not exist. */

@@ -1,6 +1,8 @@
-// A service that is read between an expiry and the keeper's decision lacks instances that may be held in a
-// moment. That matters only if it has no usable one, so a partial reader asks only then. A reader of the whole
-// has the facts in its snapshot (catalog/silent-instances.ts).
+// Closes a race of hosts that follow only some services. When a lease expires, its instances vanish, and a moment
+// later the keeper may bring them back as held. A host that reads a service in between has seen no expiry, and
+// would answer that the service is empty. So if a service that was just read has no usable instance, the host polls
+// the cluster until the keeper has decided about all earlier expiries. A host that follows the whole registry
+// finds these facts in its snapshot (catalog/silent-instances.ts).
 
 import { outgoingCall, requireLeader } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
@@ -15,10 +17,10 @@ import { heldPrefix } from '../records/leases/held-record.ts';
 import { leaseRecords } from '../records/leases/lease-record.ts';
 import type { FollowedService } from './followed-service.ts';
 
-/** The reader asks the cluster itself, so it counts on a keeper. */
+/** The state of the keeper: a host that can reach the cluster expects one to be elected. */
 const state = 'expected';
 const pauses = { minMs: 100, maxMs: 1_000 } as const;
-/** The cluster reads all records to find the new ones. With more, their number has to do. */
+/** To find new leases, the cluster scans all lease records. Above this number, only their count is compared. */
 const searchedLeasesMax = 2_000;
 const call = (): ReturnType<typeof outgoingCall> => outgoingCall({ metadata: requireLeader, timeoutMs: 5_000 });
 
@@ -50,7 +52,8 @@ export class UnseenExpiries {
     this.#reads.set(followed, { atMs: this.#options.clock.monotonicMs(), revision: followed.revision });
   }
 
-  areUnseen(services: readonly FollowedService[]): boolean {
+  /** Starts to poll for those of the services that were just read. Returns whether any poll is still open. */
+  pollFor(services: readonly FollowedService[]): boolean {
     for (const followed of services) {
       if (this.#asked.has(followed) || !this.#isRecent(followed)) continue;
       this.#asked.add(followed);
@@ -83,11 +86,11 @@ export class UnseenExpiries {
   /** The keeper has decided, and this reader has its holds. */
   async #isSettled(followed: FollowedService): Promise<boolean> {
     const { prefix, service } = this.#options;
-    const [leases, holds] = [leaseRecords.under(prefix).prefix, heldPrefix(followed.name, prefix)];
+    const [leasePrefix, holds] = [leaseRecords.under(prefix).prefix, heldPrefix(followed.name, prefix)];
     const success = [
       get(progressRecord.under(prefix).key()),
       get(leaseCountRecord.under(prefix).key()),
-      get({ ...prefixRange(leases), countOnly: true }),
+      get({ ...prefixRange(leasePrefix), countOnly: true }),
       get({ ...prefixRange(holds), keysOnly: true }),
     ];
     const { header, responses } = await service.txn(TxnRequest.create({ success }), call());
@@ -98,11 +101,12 @@ export class UnseenExpiries {
     const { revision } = this.#reads.get(followed)!;
     const isInDoubt = (leases: number): boolean => mayBeHeld({ kind: 'read', revision, leases }, keeper);
     const { count } = present!;
-    // A new lease may have taken the place of an expired one. That matters only if the loss of all leases would.
+    // If not even the loss of all leases would leave a doubt, there is nothing to count.
     if (!isInDoubt(0)) return true;
+    // Fewer leases than the keeper has counted reveal an expiry. New leases could hide one, so they are subtracted.
     if (count > searchedLeasesMax || count < keeper.leaseCount!) return !isInDoubt(count);
     const newer = {
-      ...prefixRange(leases),
+      ...prefixRange(leasePrefix),
       revision: header!.revision,
       minCreateRevision: decided + 1,
       keysOnly: true,

@@ -7,7 +7,7 @@ export const dayMs = 24 * hourMs;
 /** When the sweep deletes a key. */
 export interface SweepRule {
   /**
-   * Patterns of keys with the words of the kind, such as `nodes/NODE`. The key stays while one of them exists.
+   * The keys that own this one, such as `nodes/NODE`, where `NODE` is taken from this key. It stays while one exists.
    * A pattern that ends with `~` stands for all keys that begin so.
    */
   readonly owners?: readonly string[];
@@ -17,7 +17,7 @@ export interface SweepRule {
   readonly ageMs?: number;
   /** The last key of the kind stays. */
   readonly keepsLast?: true;
-  /** Above this number of keys, those end early that are not the latest evidence of anything. */
+  /** Above this number of keys, old ones are deleted early, unless one is the last report that a service is used. */
   readonly countMax?: number;
 }
 

@@ -1,6 +1,16 @@
 // Translates a plan into the sets and chains of one nftables table. ../verdict.ts says what they mean,
 // and ../DESIGN.md why they track no connections. Operators save their firewall with `nft list ruleset`,
 // so use only what nft can print and read again. Pure.
+//
+// A door is one firewall rule of the plan, and N is its position. A packet to a guarded port takes one of three paths:
+//
+//   from another machine, before NAT:  prerouting → machines → machines_N → accept, or refuse
+//   from another machine, after NAT:   translated → arrivals → arrivals_N → accept, detour_N or machines_N
+//   from a program on this machine:    output     → programs → programs_N → accept, or user_N
+//
+// `harmless` accepts replies to this machine's own connections whose port happens to be guarded. A packet that has
+// passed a door carries the door's token through NAT, and `doorless` records it if it arrives at a port without a door.
+// Dynamic sets ("notes") record the denied senders, which the guard reads. `knocked` and `led` list the ports with news.
 
 import { contains, memberTest, parseNetwork } from '../../../common/host/network.ts';
 import {
@@ -185,7 +195,7 @@ function addDispatch(
 
 function addDoor(rules: Rules, plan: Plan, door: FirewallRule, at: number): void {
   const { detour, id, isEnforced, isRemote, sources, users } = door;
-  // Nobody takes these datagrams, so `enforce` would cut nothing.
+  // No program listens for UDP at these ports, so the log need not report such datagrams as callers.
   const idle = isEnforced || isRemote || plan.tcpOnly.length === 0 ? [] : [`udp dport ${listOf(plan.tcpOnly)} accept`];
   const [isKept, probers] = [memberTest(door.kept), isRemote ? [] : plan.probers];
   rules.add(
@@ -263,8 +273,9 @@ function probeNotes(rules: Rules, { ip, type }: (typeof families)[number]): Reco
 }
 
 /**
- * All but the SYN of a kept machine passes, so with its SYN it would have a connection. Only a marked SYN
- * passes therefore. Any program can set the mark, so nothing may follow it but a reset.
+ * Admits the probes of a core node that may keep its old connections, but gets no new ones. All its packets but the
+ * SYN pass already, so a SYN would give it a connection. Only the SYN of a probe passes, which has a special segment
+ * size. Any program can set that size, so nothing may follow such a SYN but a reset.
  */
 function probesOfKept(rules: Rules, addresses: readonly string[]): string[] {
   return families.flatMap((family) =>
@@ -278,7 +289,10 @@ function probesOfKept(rules: Rules, addresses: readonly string[]): string[] {
   );
 }
 
-/** nft cannot copy a user id into a packet, except bit by bit. The urgent pointer says that it has. */
+/**
+ * Writes the caller's user id into unused fields of a SYN to a virtual address, so the proxy knows who calls. nft can
+ * copy it only bit by bit. An urgent pointer of 1 marks a SYN that has the id.
+ */
 function addStamp(rules: Rules, networks: readonly string[]): void {
   if (networks.length === 0) return;
   rules.add('output', ...rules.matches('daddr', networks).map((match) => `${match} ${syn} goto stamp`));
