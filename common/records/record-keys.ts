@@ -101,31 +101,25 @@ export class RecordKeys<T, Meaning extends Unreadable = Unreadable> {
     return prefixRange(this.prefix);
   }
 
-  key(name = ''): string {
-    return this.prefix + name + this.#suffix;
-  }
+  // These five are properties, so they may be passed on as callbacks.
+  readonly key = (name = ''): string => this.prefix + name + this.#suffix;
 
   /** The inverse of `key`. */
-  nameOf(key: Buffer | string): string {
-    return key.toString().slice(this.prefix.length, this.#suffix === '' ? undefined : -this.#suffix.length);
-  }
+  readonly nameOf = (key: Buffer | string): string =>
+    key.toString().slice(this.prefix.length, this.#suffix === '' ? undefined : -this.#suffix.length);
 
   /** The record, or why the value is none. */
-  read(value: Buffer | string, name = ''): Parsed<T> {
-    return this.#codec.read(value, name);
-  }
+  readonly read = (value: Buffer | string, name = ''): Parsed<T> => this.#codec.read(value, name);
 
   /** The record, or what the codec says that an unreadable value means. */
-  parse(value: Buffer | string | undefined, name = ''): Meaning extends 'absent' ? T | undefined : T {
+  readonly parse = (value: Buffer | string | undefined, name = ''): Meaning extends 'absent' ? T | undefined : T => {
     let parsed = this.read(value ?? '', name);
     if ('problem' in parsed && this.#codec.unreadable === 'empty') parsed = this.read('{}', name);
     if ('problem' in parsed && this.#codec.unreadable !== 'absent') throw new UnreadableRecord(parsed.problem);
     return ('value' in parsed ? parsed.value : undefined) as never;
-  }
+  };
 
-  format(record: T): string {
-    return this.#codec.format(record);
-  }
+  readonly format: RecordCodec<T>['format'] = (record) => this.#codec.format(record);
 
   /** The key as it is stored, whether its value is readable or not. */
   async getRaw({ call, service }: RecordStore, name = '', options: ListOptions = {}): Promise<KeyValue | undefined> {

@@ -50,6 +50,13 @@ test('a declaration gives the keys of its kind, also in another registry', (t) =
   t.is(syncStatusRecords.key('prod.sync'), '/rollcall/registry/syncs/prod.sync/status');
 });
 
+test('the functions of a declaration work as callbacks', (t) => {
+  const { format, key, nameOf, parse, read } = pets;
+  t.is(nameOf(key('rex')), 'rex');
+  t.is(parse(format({ legs: 3 })).legs, 3);
+  t.deepEqual(read('{"legs":"x"}'), { problem: 'legs must be a number' });
+});
+
 test('an unreadable value is absent, empty or an error, as its declaration says', async (t) => {
   const { etcd, store } = cluster();
   etcd.putAll([
