@@ -28,6 +28,9 @@ export const consulPolicySchema = v.object({
 });
 export type ConsulPolicy = field.Value<typeof consulPolicySchema>;
 
+/** The list has no rules, so only the index shows that they have changed. */
+const listedPolicySchema = v.object({ ID: v.string(), ModifyIndex: field.number });
+
 export const consulLinksSchema = v.object({
   Policies: field.omittable(v.array(v.object({ ID: v.string() }))),
   ServiceIdentities: field.omittable(
@@ -93,7 +96,7 @@ export async function readConsulAcls(consul: ConsulApi): Promise<ConsulAcls> {
   if (!(await verifyConsul(consul)).hasAcls) throw new Error('its ACLs are off');
   const readShared = () =>
     Promise.all([
-      list(consul, consulPolicySchema, 'policies'),
+      list(consul, listedPolicySchema, 'policies'),
       list(consul, consulRoleSchema, 'roles'),
       list(consul, consulAuthMethodSchema, 'auth-methods'),
       list(consul, consulBindingRuleSchema, 'binding-rules'),
@@ -156,7 +159,10 @@ async function one<T>(consul: ConsulApi, schema: field.Field<T>, kind: string, i
   }
 }
 
-async function readEach<T>(listed: readonly T[], read: (item: T) => Promise<T | undefined>): Promise<readonly T[]> {
+async function readEach<Item, T>(
+  listed: readonly Item[],
+  read: (item: Item) => Promise<T | undefined>,
+): Promise<readonly T[]> {
   const all: T[] = [];
   for (let start = 0; start < listed.length; start += readsAtOnce) {
     const part = await Promise.all(listed.slice(start, start + readsAtOnce).map(read));

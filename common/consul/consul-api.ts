@@ -64,7 +64,7 @@ export async function verifyConsul(api: ConsulApi, signal?: AbortSignal): Promis
   if (leader === '') throw new Error('it has no leader');
   try {
     const { value } = await api.request({ path: 'acl/token/self', signal });
-    if (expected(v.object({ AccessorID: v.optional(v.string()) }), value, 'a token').AccessorID !== anonymousAccessor)
+    if (expected(v.object({ AccessorID: v.nullish(v.string()) }), value, 'a token').AccessorID !== anonymousAccessor)
       return { hasAcls: true };
   } catch (error) {
     if (!(error instanceof ConsulError) || ![400, 401, 403].includes(error.status)) throw error;

@@ -3,6 +3,7 @@
 
 import { execFile } from 'node:child_process';
 import * as v from 'valibot';
+import * as field from '../records/fields.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { jsonAs } from '../runtime/json-in.ts';
 import type { ExecPlugin } from './kubeconfig.ts';
@@ -73,7 +74,7 @@ function run({ apiVersion, args, cluster, command, env }: ExecPlugin): Promise<I
   });
 }
 
-const optionalText = v.optional(v.string());
+const optionalText = field.omittable(v.string());
 const execCredential = v.object({
   status: v.object({
     token: optionalText,

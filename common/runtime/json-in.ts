@@ -31,7 +31,7 @@ export function jsonAs<Schema extends v.GenericSchema>(schema: Schema, text: Tex
   return 'value' in parsed ? parsed.value : undefined;
 }
 
-/** Throws unless the text is JSON that fits the schema. */
+/** Throws a SyntaxError unless the text is JSON that fits the schema. */
 export function parseJson<Schema extends v.GenericSchema>(
   schema: Schema,
   text: string | Buffer,
@@ -39,7 +39,7 @@ export function parseJson<Schema extends v.GenericSchema>(
   const result = v.safeParse(schema, JSON.parse(text.toString()), { abortEarly: true });
   if (result.success) return result.output;
   // Valibot's own message quotes the value, which may be a secret.
-  throw new Error(`${v.getDotPath(result.issues[0]) ?? 'its content'} is missing or has the wrong type`);
+  throw new SyntaxError(`${v.getDotPath(result.issues[0]) ?? 'its content'} is missing or has the wrong type`);
 }
 
 /** The problem is the message of the first part of the schema that the text does not fit. */

@@ -58,7 +58,9 @@ export const textTargets: readonly FuzzTarget[] = [
   jsonTarget('records of keeper and journal', records, readRecord),
   textTarget(
     'saved copy',
-    [`{"key":"/rollcall/services/web/w","create":1,"mod":2,"service":"web","slot":"w"}\t${JSON.stringify(instance)}`],
+    [
+      `{"key":"/rollcall/services/web/w","created":1,"modified":2,"service":"web","slot":"w"}\t${JSON.stringify(instance)}`,
+    ],
     parseEntry,
     SyntaxError,
   ),

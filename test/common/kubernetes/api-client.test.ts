@@ -64,7 +64,7 @@ test('a kubeconfig may have a token, a token file that rotates, or a certificate
 
 test('a plugin runs again only when its credential has expired or was refused', async (t) => {
   const { clientOf, clock, path } = await site(t);
-  const status = `{ token: process.env.KIND + fs.statSync(file).size, expirationTimestamp: new Date(${clock.wallMs() + 600_000}) }`;
+  const status = `{ token: process.env.KIND + fs.statSync(file).size, clientKeyData: null, expirationTimestamp: new Date(${clock.wallMs() + 600_000}) }`;
   const script = `const file = process.argv[1]; fs.appendFileSync(file, '.'); console.log(JSON.stringify({ status: ${status} }))`;
   const exec = {
     command: process.execPath,
