@@ -38,27 +38,28 @@ const goneMax = 50;
 
 export interface DetailsQuestion {
   readonly catalog: Catalog;
-  /** Those about the service. */
+  /** The journal's entries about the service. */
   readonly entries: readonly JournalEntry[];
   readonly label: string;
   readonly nowMs: number;
-  /** By the last part of their keys; absent where unknown. */
+  /** The leases of the instances by slot; absent where unknown. */
   readonly leases: ReadonlyMap<string, bigint>;
   /** By slot: the instances that fail for proxies. */
   readonly troubles?: ReadonlyMap<string, Trouble> | undefined;
-  /** Its name, if it has callers and no instance. */
+  /** The name of the service, if it has callers and no instance. */
   readonly vacantName?: string | undefined;
 }
 
 /** Returns undefined if nothing is known about the service. */
 export function serviceDetails(question: DetailsQuestion): Omit<ServiceDetails, 'dns'> | undefined {
   const { catalog, entries, label, leases, nowMs, troubles } = question;
-  const entry = catalog.service(label);
-  const answered = entry && asAnswered(entry, catalog.routing.policyOf(entry.label));
+  const service = catalog.service(label);
+  // The service's policy decides whether instances with a warning count as available.
+  const answered = service && asAnswered(service, catalog.routing.policyOf(service.label));
   const known = [...(answered?.members() ?? [])];
   const failed = catalog.failed.instances(label).map(({ instance }) => instance);
   const { instances, gone } = explain({
-    service: entry?.name ?? failed[0]?.service ?? label,
+    service: service?.name ?? failed[0]?.service ?? label,
     instances: known.map((member) => ({
       instance: member.instance,
       leaseId: leases.get(member.instance.slot),
@@ -72,7 +73,7 @@ export function serviceDetails(question: DetailsQuestion): Omit<ServiceDetails, 
     nowMs,
   });
   if (instances.length + gone.length === 0 && question.vacantName === undefined) return undefined;
-  const name = entry?.name ?? gone[0]?.service ?? question.vacantName!;
+  const name = service?.name ?? gone[0]?.service ?? question.vacantName!;
   const unchecked = new Set(known.filter(isUnchecked).map(({ instance }) => instance));
   const stateIn = ({ instance }: ExplainedInstance): InstanceState =>
     unchecked.has(instance) ? 'unchecked' : stateOf(instance);
@@ -119,6 +120,7 @@ function foreignLayoutsOf(catalog: Catalog, members: readonly InstanceEntry[]): 
   const found = new Map<Instance, string>();
   if (catalog.layouts.length === 1) return found;
   const instances = new Set(members.map(({ instance }) => instance));
+  // Only Rollcall's own layout has holds.
   const layouts = catalog.layouts.filter(({ holdsExpired }) => holdsExpired === undefined);
   // Members do not know their keys.
   for (const { key, reading } of catalog.entries()) {

@@ -57,17 +57,18 @@ export class ApiSource {
       replacesChecks ? undefined : withoutRecoveredCheck(this.#table.row(id).api?.fields ?? {});
     const registration = readConsulRegistration(body, this.#options.defaults, earlierOf);
     const { definition } = registration;
-    // Before the cluster is asked for a right, and again for the state after that wait.
+    // A joined host may have to ask the cluster for the permission to register this name. The client's ACLs are
+    // checked before that, and again afterwards, because the table may have changed during the wait.
     const vet = (): void => definition && permit?.(...registrationNeeds(this.#state, definition));
     vet();
-    const asked = registration.definition && this.#options.joined?.refusalOf(registration.definition.service);
-    const refusal = asked instanceof Promise ? await asked : asked;
+    const hostRefusal = registration.definition && this.#options.joined?.refusalOf(registration.definition.service);
+    const refusal = hostRefusal instanceof Promise ? await hostRefusal : hostRefusal;
     if (refusal !== undefined) throw new Refusal(403, refusal);
-    if (asked instanceof Promise) vet();
+    if (hostRefusal instanceof Promise) vet();
     const saving = this.#register(registration);
     // As in Consul, the tags of a new registration replace those from the catalog.
-    const ofTags = this.#table.submit(registration.definition!.id, { kind: 'tags', tags: undefined });
-    await Promise.all([saving, saved(ofTags)]);
+    const savingTags = this.#table.submit(registration.definition!.id, { kind: 'tags', tags: undefined });
+    await Promise.all([saving, saved(savingTags)]);
   }
 
   /** `note`: who wants it and why, for the journal of the registry. */
@@ -119,7 +120,7 @@ export class ApiSource {
     const found = this.#table.checks(id);
     if (found.length === 0) throw unknownCheck(id);
     const reported = found.filter(({ check }) => check.report !== undefined);
-    // The status is Consul's.
+    // Consul answers this with 500 too.
     if (reported.length === 0) throw new Refusal(500, `check ${JSON.stringify(id)} is not a TTL check`);
     const saving = reported.flatMap(({ check, service }) => {
       const key = entryKey('report', checkName(service?.definition.id ?? nodeSubject, check.definition.id));

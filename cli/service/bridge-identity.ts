@@ -1,4 +1,5 @@
-// The record that says which exports in Consul are this cluster's, for the commands that end a bridge.
+// The bridge registers copies of our instances in Consul (exports), and tags them with an id of this cluster. Its
+// identity record lists those ids. The commands that end a bridge read and retire that record here.
 
 import { type BridgeIdentity, identityRecords } from '../../registry/records/sync/consul-bridge.ts';
 import { storeOf } from '../cluster-call.ts';
@@ -8,7 +9,7 @@ export async function readIdentity(session: Session, node: string): Promise<Brid
   return (await identityRecords.get(storeOf(session), node))?.record;
 }
 
-/** No drain waits for the bridge any more. Its ids stay, because Consul may still have its exports. */
+/** Drains then stop waiting for the bridge to confirm them. The ids stay, because Consul may still have exports. */
 export async function retireIdentity(session: Session, node: string): Promise<void> {
   await identityRecords.update(storeOf(session), node, (stored) => stored && { isRetired: true });
 }

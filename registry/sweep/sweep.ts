@@ -56,7 +56,7 @@ export class Sweep {
   readonly #task: Task;
   /** The calendar had this revision at this time, on the monotonic clock. */
   #calendar: { readonly revision: number; readonly atMs: number };
-  /** The revision of `sweptKey` at the last look. */
+  /** The revision of `kvSweepRecord` when this host last read it. If it has changed, another process sweeps. */
   #sweptRevision = 0;
   /** By kind and key: since when each sweep has found no owner, on the monotonic clock. */
   readonly #orphans = new Map<RecordKind, ReadonlyMap<string, number>>();
@@ -92,23 +92,23 @@ export class Sweep {
 
   async #run(): Promise<number> {
     const { clock, isInCharge, role } = this.#options;
-    const turn = isInCharge?.() === false ? undefined : await this.#readCalendar();
-    if (turn === undefined) {
+    const time = isInCharge?.() === false ? undefined : await this.#readCalendar();
+    if (time === undefined) {
       this.#orphans.clear();
       return hourMs;
     }
     const found: RecordKind[] = [];
     for (const kind of sweptKinds.filter(({ prefix }) => prefix.startsWith(areas[role]))) {
-      if (await unless(['permissionDenied'], () => this.#sweep(kind, turn.calendar))) found.push(kind);
+      if (await unless(['permissionDenied'], () => this.#sweep(kind, time.calendar))) found.push(kind);
     }
-    if (found.some(({ lifetime }) => lifetime.by === 'age')) await turn.save();
+    if (found.some(({ lifetime }) => lifetime.by === 'age')) await time.save();
     else this.#calendar = { ...this.#calendar, atMs: clock.monotonicMs() };
     if (found.some(({ area }) => area === kvPrefix))
       this.#sweptRevision = (await this.#write(kvSweepRecord.key(), String(clock.wallMs()))) ?? this.#sweptRevision;
     return hourMs;
   }
 
-  /** Undefined if the keys have a newer format. */
+  /** The calendar, advanced by the time since it was last saved. Undefined if the keys have a newer format. */
   async #readCalendar(): Promise<{ calendar: Calendar; save(): Promise<void> } | undefined> {
     const { clock } = this.#options;
     const key = calendarRecord.under(this.#root).key();
@@ -118,7 +118,7 @@ export class Sweep {
     );
     if (format!.kvs.some(formatRefusal)) return undefined;
     const revision = stored!.kvs[0]?.modRevision ?? 0;
-    // Another process has counted at least a part of the time since the last look.
+    // Another process has advanced the calendar meanwhile, so counting starts again: no hour may count twice.
     if (revision !== this.#calendar.revision) this.#calendar = { revision, atMs: clock.monotonicMs() };
     const elapsedMs = askedMs - this.#calendar.atMs;
     const before = parseCalendar(stored!.kvs[0]);
@@ -159,7 +159,7 @@ export class Sweep {
     let count = 0;
     for (const part of callsOf(dueKeys(keys, rule, calendar, clock.wallMs()))) {
       if (this.#task.isStopped) break;
-      const ended = (await this.#unkept(part)).filter(({ key }) => {
+      const ended = (await this.#ownerless(part)).filter(({ key }) => {
         if (rule.absentMs === undefined) return true;
         orphans.set(String(key), before?.get(String(key)) ?? clock.monotonicMs());
         return clock.monotonicMs() - orphans.get(String(key))! >= rule.absentMs;
@@ -173,15 +173,15 @@ export class Sweep {
   }
 
   /** Those that neither an owner nor the store's history keeps. */
-  async #unkept(keys: readonly SweptKey[]): Promise<SweptKey[]> {
+  async #ownerless(keys: readonly SweptKey[]): Promise<SweptKey[]> {
     const reads = keys.flatMap(({ owners }) => owners.map((owner) => get({ ...owner, countOnly: true })));
     const counts = (await sendAll(this.#options, reads)).map(({ responseRange }) => responseRange!.count);
-    const unkept: SweptKey[] = [];
+    const ownerless: SweptKey[] = [];
     for (const key of keys) {
       const hasOwner = counts.splice(0, key.owners.length).some((count) => count > 0);
-      if (!hasOwner && !(key.hidesHistory && (await this.#hasRevisionBefore(key)))) unkept.push(key);
+      if (!hasOwner && !(key.hidesHistory && (await this.#hasRevisionBefore(key)))) ownerless.push(key);
     }
-    return unkept;
+    return ownerless;
   }
 
   async #hasRevisionBefore({ key, modRevision }: SweptKey): Promise<boolean> {
@@ -234,10 +234,10 @@ export function keyReader(kind: RecordKind, below: string, root: string): (kv: K
 /** `keys` are all of one kind, in their order. The owners of the result have yet to be looked for. */
 export function dueKeys(keys: readonly SweptKey[], rule: SweepRule, calendar: Calendar, wallMs: number): SweptKey[] {
   const { ageMs = 0, countMax = keys.length, keepsLast } = rule;
-  const spare = new Set(keys.length > countMax ? outdatedKeys(keys).slice(0, keys.length - countMax) : []);
+  const surplus = new Set(keys.length > countMax ? outdatedKeys(keys).slice(0, keys.length - countMax) : []);
   const isOld = ({ extraMs = 0, modRevision, sinceRevision = modRevision, writtenMs }: SweptKey): boolean =>
     ageOf(calendar, sinceRevision, writtenMs && wallMs - writtenMs) >= ageMs + extraMs;
-  return (keepsLast ? keys.slice(0, -1) : keys).filter((key) => isOld(key) || spare.has(key));
+  return (keepsLast ? keys.slice(0, -1) : keys).filter((key) => isOld(key) || surplus.has(key));
 }
 
 /** Those that are not the latest evidence of anything, the oldest first. */

@@ -1,7 +1,8 @@
-// What a cluster stores about joining: its CAs, its tokens, and the keys of its machines. Only root may read or
-// write these keys, but for the authority. server/join/DESIGN.md says how they are used.
+// What a cluster stores about joining: its CAs, its tokens, and the public keys of its machines. Only root may
+// read or write these records, except that hosts read the list of CAs. server/join/DESIGN.md says how they are used.
 //
-// A token with a damaged field admits nobody. The record of a machine stays a record, so that its name stays taken.
+// A token with a damaged field is unreadable, so it admits nobody. A damaged field of a machine gets its default
+// instead, so that the machine's name stays taken.
 
 import * as v from 'valibot';
 import * as field from '../../../common/records/fields.ts';
@@ -137,7 +138,7 @@ export const hostRecords = declareRecord({
     renamedMs: field.optionalNumber,
     /** The oldest first. */
     formerNames: field.optionalList(formerName),
-    /** That of its token. */
+    /** Copied from its join token. */
     forgetAfterMs: field.optionalNumber,
     /** What an operator has granted. Another token does not take it away. */
     granted: field.optional(field.extensible(hostPermissions.entries)),
@@ -160,7 +161,7 @@ export const coreRecords = declareRecord({
   lifetime: ownedBy('the removal of the host or core node from the cluster'),
   schema: field.extensible({
     ...machine,
-    /** In hex. The record counts only while the cluster has this member, or if it is `withoutPlace`. */
+    /** In hex. The record counts only while the cluster has this member, or while the node waits to become one again. */
     memberId: field.string,
     /** It was added as a learner, and the leader promotes it. */
     wantsVote: field.flag,
@@ -175,7 +176,7 @@ export const coreRecords = declareRecord({
 });
 export type CoreRecord = RecordOf<typeof coreRecords>;
 
-/** The claim of a host to a DNS label or to a public key. */
+/** An index that keeps DNS labels and public keys unique among hosts. The name of a public key's entry begins with `~`. */
 export const claimRecords = declareRecord({
   key: '/rollcall-join/claims/NAME',
   description:
@@ -200,7 +201,7 @@ export const removalRecords = declareRecord({
     /** Its user, its role and its keys have been deleted. `services` are those that the role named. */
     isClear: field.optionalFlag,
     services: field.optionalList(v.string()),
-    /** The leader has done that once more, for what was on its way. */
+    /** The leader has deleted them a second time, in case a write of the host was still under way. */
     isFinal: field.optionalFlag,
   }),
   unreadable: 'absent',
@@ -217,15 +218,15 @@ export const linkRecords = declareRecord({
   restore: 'always',
   secrets: ['secret'],
   schema: field.extensible({
-    /** The name under which it has joined there. */
+    /** The name under which the link has joined the other cluster. */
     node: field.string,
-    /** Its key follows from this, and so do the keys of the hosts. */
+    /** The link's private key is derived from this, and so is the private key with which hosts connect there. */
     secret: v.string(),
     /** The operator has given the URLs, so they do not follow the members. */
     hasOwnUrls: field.flag,
     /** The members and CAs that give access to the key of the hosts. Absent after a restore, and up to 0.4.0. */
     knownTo: field.optionalList(v.string()),
-    /** A part of that key, because a restored cluster uses revisions a second time. */
+    /** It goes into the hosts' private key, because a restored cluster uses revisions a second time. */
     salt: field.optionalString,
   }),
   unreadable: 'absent',

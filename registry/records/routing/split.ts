@@ -36,7 +36,7 @@ export function splitProblem(split: Split): string | undefined {
   return left < 0 ? `the shares add up to ${toHundredth(100 - left)}, which is more than 100` : undefined;
 }
 
-/** The percentage of the instances that have none of the tags. */
+/** The percentage of the traffic for the instances that have none of the tags. */
 export function remainderOf(split: Split): number {
   return toHundredth(split.reduce((left, { percent }) => left - percent, 100));
 }
