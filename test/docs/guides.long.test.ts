@@ -218,6 +218,10 @@ guideTest(
 
     await follow(first, remove[0]);
     t.notRegex(await first.run('rollcall node list'), /host-4/);
+
+    await host.process('host').end('SIGTERM');
+    const [reset] = await follow(host, ephemeral[1], { fill: { reset: 'reset --data-dir /var/lib/rollcall/agent' } });
+    t.regex(reset!, /^Deleted .*\/tls\./);
   },
 );
 
