@@ -87,7 +87,7 @@ test.serial('a role allows the same for a password, a link and a command', async
   for (const { prefix, rest } of recordKinds)
     if ((await runAs('person1', 'put', prefix + rest, '{}')).exitCode === 0) written.push(prefix.split('/')[3]);
   // A request for traffic reports needs a lease, which this `put` lacks.
-  t.deepEqual(written, ['drained', 'drained-nodes', 'rules'], 'an operator writes nothing that has an address');
+  t.deepEqual(written.sort(), ['drained', 'drained-nodes', 'rules'], 'an operator writes nothing that has an address');
   await putInstance(core, 'old', 'vm', { status: 'draining' });
   const operator = await byLink('access', 'grant', 'otto', 'operator', '--link');
   t.like(await operator('/ui/data/instance/resume?service=old&slot=old-on-vm', 'POST'), { status: 403 });
