@@ -164,7 +164,10 @@ export function siteKeys(site: Site, nowMs: number): (readonly [string, string])
     pairs.push(
       [nodeKey(node), { address: '127.0.0.1' }],
       [usageRecords.prefix + reporterKey({ node, role: 'host' }), record],
-      [`${readerRecordsOf(`host on ${node}`)}1`, complaining.has(node) ? { complaints: [complaint] } : {}],
+      [
+        `${readerRecordsOf(`host on ${node}`)}1`,
+        { name: `host on ${node}`, revision: 1, ...(complaining.has(node) && { complaints: [complaint] }) },
+      ],
     );
   }
   return pairs.map(([key, value]) => [key, JSON.stringify(value)]);
