@@ -10,6 +10,7 @@ import type { AliasTarget } from './checks/check-definition.ts';
 import { worstStatus } from './checks/check-status.ts';
 import { type ProbeResult, probeResult } from './checks/probe.ts';
 import type { LocalService } from './state/local-service.ts';
+import { isHealthCheck } from './state/local-service.ts';
 
 /** Consul's words: tests of its client libraries compare them. */
 const allPassing = 'All checks passing.';
@@ -61,7 +62,7 @@ function localHealth(id: string, find: HealthSources['service']): ProbeResult {
   if (circle !== undefined) return probeResult('critical', `alias checks in a circle: ${circle.join(', ')}`);
   const { checks, status } = service;
   if (status === 'passing') return probeResult(status, allPassing);
-  const decisive = checks.filter(({ state }) => state.status === status);
+  const decisive = checks.filter(isHealthCheck).filter(({ state }) => state.status === status);
   const reasons = decisive.map(({ definition, state }) => `${definition.id}: ${state.summary}`);
   // The status also includes the checks and the maintenance of the node.
   const reason = reasons.length === 0 ? 'because of its node or maintenance' : reasons.join('; ');

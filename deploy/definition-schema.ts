@@ -9,6 +9,7 @@ import {
   httpKeys,
   portKeys,
   probeKeys,
+  serviceCheckKeys,
   serviceKeys,
   tlsKeys,
 } from '../agent/definitions/definition-keys.ts';
@@ -19,7 +20,7 @@ import { namedPortsMax } from '../registry/records/instances/named-ports.ts';
 
 export type Schema = Readonly<Record<string, unknown>>;
 
-const allCheckKeys = { ...checkTargetKeys, ...checkKeys, ...probeKeys, ...httpKeys, ...tlsKeys };
+const allCheckKeys = { ...checkTargetKeys, ...checkKeys, ...serviceCheckKeys, ...probeKeys, ...httpKeys, ...tlsKeys };
 
 const text = { type: 'string' };
 export const flag: Schema = { anyOf: [{ type: 'boolean' }, { enum: ['true', 'false', 'yes', 'no', 'on', 'off'] }] };
@@ -78,6 +79,7 @@ const checkTypes: Record<keyof typeof allCheckKeys, Schema> = {
   notes: text,
   status: { enum: checkStatuses },
   deregister_critical_after: duration,
+  tag: text,
   interval: duration,
   timeout: duration,
   rise: threshold,
@@ -117,12 +119,21 @@ export function definitionSchema(): string {
   const checks = Object.entries(fieldsByKind).map(([kind, keys]) => mapping(allCheckKeys, checkTypes, [kind, ...keys]));
   const extensions = { patternProperties: { '^(x-|\\$schema$)': {} } };
   const services = { anyOf: [list({ $ref: '#/definitions/service' }, definitionLimits.services), { type: 'null' }] };
+  const named = { anyOf: [{ required: ['id'] }, { required: ['name'] }] };
+  const nodeChecks = list({ allOf: [{ $ref: '#/definitions/check' }, named] }, definitionLimits.checksPerNode);
   const schema = {
     $schema: 'http://json-schema.org/draft-07/schema#',
     title: 'Rollcall service definition',
     anyOf: [
       { ...service, ...extensions },
       { type: 'object', required: ['services'], properties: { services }, additionalProperties: false, ...extensions },
+      {
+        type: 'object',
+        required: ['checks'],
+        properties: { checks: nodeChecks },
+        additionalProperties: false,
+        ...extensions,
+      },
     ],
     definitions: { service, check: { anyOf: checks } },
   };

@@ -12,6 +12,7 @@ import {
   httpKeys,
   portKeys,
   probeKeys,
+  serviceCheckKeys,
   serviceKeys,
   tlsKeys,
 } from '../agent/definitions/definition-keys.ts';
@@ -37,7 +38,7 @@ export async function referencePages(): Promise<GeneratedFile[]> {
     ['service keys', keyTable(serviceKeys)],
     ['port keys', keyTable(portKeys)],
     ['check targets', keyTable(checkTargetKeys)],
-    ['check keys', keyTable(checkKeys)],
+    ['check keys', keyTable({ ...checkKeys, ...serviceCheckKeys })],
     ['probe keys', keyTable(probeKeys)],
     ['http keys', keyTable(httpKeys)],
     ['tls keys', keyTable(tlsKeys)],

@@ -17,6 +17,7 @@ const policyTypes: Record<keyof typeof policyOptions, Schema> = {
   failover: { ...names, maxItems: policyLimits.failover },
   'failback-after': durationOrZero,
   warning: { enum: policyOptions.warning.values },
+  'node-warning': { enum: policyOptions.warning.values },
 };
 
 function ruleType({ placeholder }: TrafficSetting): Schema {

@@ -13,6 +13,7 @@ import { ListNames } from './keeper/list-names.ts';
 import type { Probes } from './keeper/probe-queue.ts';
 import { ProbeRation } from './keeper/probe-ration.ts';
 import { type ProbePort, reachOf } from './keeper/tcp-reach.ts';
+import { YieldTags } from './keeper/yield-tags.ts';
 import { Sweep } from './sweep/sweep.ts';
 import { ListVacancies, type VacancyListener } from './usage/list-vacancies.ts';
 import { TroubleEntries } from './usage/trouble-entries.ts';
@@ -37,6 +38,7 @@ export function createKeeper(
   const memberProbes: Probes = { ...raw, reach: (host, port) => raw.reach(host, port).then(reachOf) };
   const duties = (context: TermContext): readonly Duty[] => [
     new HoldInstances({ ...context, ...probes }),
+    new YieldTags(context),
     new ForgetDrains(context),
     new FailedHostsDuty(context),
     new ListNames(context),

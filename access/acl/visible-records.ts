@@ -240,7 +240,7 @@ function journalEntry(sees: Sees, packed: Fields): Fields | undefined {
   const shown = (): Fields => (host === undefined || seesNode(sees, host) ? packed : { ...packed, actor: undefined });
   // The keeper concludes these from reports, and names their hosts and callers in the cause.
   const concluded = (): Fields => (seesAll(sees) ? packed : { ...shown(), cause: undefined });
-  if (kind === 'instance') return seesPlace(sees, { ...entry }) ? shown() : undefined;
+  if (kind === 'instance' || kind === 'tags') return seesPlace(sees, { ...entry }) ? shown() : undefined;
   if (kind === 'traffic' && entry.slot.includes('/')) {
     const [datacenter, slot] = entry.slot.split('/');
     return seesPlace(sees, { ...entry, datacenter, slot }) ? concluded() : undefined;

@@ -37,6 +37,8 @@ export interface CheckDefinition {
   readonly schedule: CheckSchedule;
   /** The service is removed once the check has been critical for this long; default: never. */
   readonly deregisterAfterMs?: number;
+  /** The instance has this tag while the check passes. Such a check does not affect its health. */
+  readonly tag?: string;
   /** The timeout was chosen and is not a default. */
   readonly hasOwnTimeout?: true;
   /** It was registered by itself, and not as a part of its service. Consul's clients see that. */

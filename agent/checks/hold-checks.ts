@@ -22,7 +22,7 @@ interface Home {
 
 export function holdChecksOf(checks: readonly CheckDefinition[], home: Home): readonly HoldCheck[] {
   return checks
-    .filter(({ schedule }) => schedule.timeoutMs <= holdCheckTimeoutMs)
+    .filter(({ schedule, tag }) => tag === undefined && schedule.timeoutMs <= holdCheckTimeoutMs)
     .map((check) => published(atHome(check, home)!, home))
     .filter(isHoldCheck)
     .slice(0, holdChecksMax);

@@ -176,6 +176,15 @@ export const checkKeys = {
   },
 } as const satisfies Record<string, DefinitionKey>;
 
+/** Keys of the checks of a service, but not of the node. */
+export const serviceCheckKeys = {
+  tag: {
+    example: 'primary',
+    default: 'none',
+    help: 'the instance [has this tag](#tags-that-follow-a-check) while the check passes; the check does not affect its health',
+  },
+} as const satisfies Record<string, DefinitionKey>;
+
 /** Keys of checks that probe: all except `ttl` and `alias`. */
 export const probeKeys = {
   interval: {

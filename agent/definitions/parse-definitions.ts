@@ -16,6 +16,7 @@ import type { CheckDefinition } from '../checks/check-definition.ts';
 import { type AddedCheck, isConsulFile, mentionedServices, readConsulFile } from './consul-file.ts';
 import { FieldReader, noEffect, type Problem } from './field-reader.ts';
 import { hclOutline } from './hcl-outline.ts';
+import { hasOwnNodeChecks, readOwnNodeChecks } from './read-node-check.ts';
 import { readService } from './read-service.ts';
 import { type DefinitionDefaults, definitionLimits, type ServiceDefinition } from './service-definition.ts';
 
@@ -28,8 +29,8 @@ const warningsMax = 50;
 /** What a file defines. Ids are unique. */
 export interface FileDefinitions {
   readonly services: readonly ServiceDefinition[];
-  /** Only files in Consul's format have some. */
   readonly nodeChecks?: readonly CheckDefinition[];
+  /** Only files in Consul's format have some. */
   readonly addedChecks?: readonly AddedCheck[];
   /** The ids of services for which the file has a check that cannot be used. */
   readonly incomplete?: readonly string[];
@@ -102,7 +103,7 @@ function readDocuments(
   const files = documents.map(({ tree, value }): FileDefinitions => {
     const options = { lineOf: lineOf.bind(undefined, tree), wasAccepted, warnings };
     const reader = new FieldReader(source, options, problems);
-    const file = isConsulFile(value) ? readConsulFile(value, reader, defaults) : readOwnFile(value, reader, defaults);
+    const file = readFile(value, reader, defaults);
     const services = file.services.filter(
       ({ id }) => !ids.has(id) || reader.fail([], `another service in this file has the id "${id}"`),
     );
@@ -130,6 +131,14 @@ export function firstOf(problems: readonly Problem[], countMax: number): readonl
   const more = `${problems.length - countMax} more`;
   const rest = { ...next, field: '', message: `${more} problems` };
   return [...problems.slice(0, countMax), next.isWarning ? noEffect(rest, `${more} fields`) : rest];
+}
+
+function readFile(value: unknown, reader: FieldReader, defaults: DefinitionDefaults): FileDefinitions {
+  const own = withoutEmptyFields(isMapping(value) ? withoutExtensions(value) : undefined);
+  if (isMapping(own) && hasOwnNodeChecks(own)) {
+    return { services: [], nodeChecks: readOwnNodeChecks(own, reader, defaults.scriptChecks) };
+  }
+  return isConsulFile(value) ? readConsulFile(value, reader, defaults) : readOwnFile(value, reader, defaults);
 }
 
 function readOwnFile(value: unknown, reader: FieldReader, defaults: DefinitionDefaults): FileDefinitions {

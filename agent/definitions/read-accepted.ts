@@ -2,7 +2,6 @@
 // cannot read costs only itself: a check keeps its last status, any other field gets its default.
 
 import { isMapping } from '../../common/runtime/parsed-values.ts';
-import { checkStatuses } from '../../registry/records/instances/instance.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
 import type { FieldPath, FieldReader } from './field-reader.ts';
 import { checkDefaults, type ServiceDefinition } from './service-definition.ts';
@@ -45,13 +44,14 @@ export function readAccepted(
 
 /** Without evidence, it must not cost the service. */
 export function idleCheck(check: unknown, index: number): CheckDefinition {
-  const { id, name } = isMapping(check) ? check : {};
+  const { id, name, tag } = isMapping(check) ? check : {};
   const { aliasIntervalMs: _, scriptTimeoutMs: __, ...schedule } = checkDefaults;
   return {
     id: typeof id === 'string' ? id : `unknown-${index + 1}`,
     name: typeof name === 'string' ? name : 'Unknown check',
     notes: '',
     target: { kind: 'unknown' },
-    schedule: { ...schedule, initialStatus: checkStatuses[0] },
+    schedule: { ...schedule, initialStatus: typeof tag === 'string' ? 'critical' : 'passing' },
+    ...(typeof tag === 'string' ? { tag } : {}),
   };
 }

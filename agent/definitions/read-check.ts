@@ -7,16 +7,17 @@ import {
   checkStatuses,
   nameCharsMax,
   notesCharsMax,
+  tagCharsMax,
 } from '../../registry/records/instances/instance.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
-import { checkKeys, checkTargetKeys, httpKeys, probeKeys, tlsKeys } from './definition-keys.ts';
+import { checkKeys, checkTargetKeys, httpKeys, probeKeys, serviceCheckKeys, tlsKeys } from './definition-keys.ts';
 import { type FieldPath, type FieldReader, shown } from './field-reader.ts';
 import { optional, readTarget } from './read-target.ts';
 import { checkDefaults, checkRules, deregisterAfterMinMs } from './service-definition.ts';
 
 type Kind = keyof typeof checkTargetKeys;
 const kinds = Object.keys(checkTargetKeys) as readonly Kind[];
-const commonFields = Object.keys(checkKeys);
+const commonFields = Object.keys({ ...checkKeys, ...serviceCheckKeys });
 const probeFields = [...commonFields, ...Object.keys(probeKeys)];
 const tlsFields = Object.keys(tlsKeys);
 export const fieldsByKind: Readonly<Record<Kind, readonly string[]>> = {
@@ -34,7 +35,7 @@ export const fieldsByKind: Readonly<Record<Kind, readonly string[]>> = {
 /** In stored registrations: the check came by itself. */
 export const separateField = 'separate';
 
-const checkId = /^\P{Cc}+$/u;
+const oneLine = /^\P{Cc}+$/u;
 
 export interface CheckContext {
   /** 0 if the service has no port. */
@@ -72,6 +73,7 @@ export function readCheck(
   const deregisterAfterMs = optional(fields, 'deregister_critical_after', (it) =>
     reader.duration(it, [...path, 'deregister_critical_after'], checkRules.deregisterAfter),
   );
+  const tag = readTagOfCheck(fields, path, reader);
   if (reader.problems.length > before || target === undefined || id === undefined) return undefined;
   return {
     id,
@@ -79,10 +81,30 @@ export function readCheck(
     notes,
     target,
     schedule,
+    ...(tag === undefined ? {} : { tag }),
     ...(fields.timeout === undefined ? {} : { hasOwnTimeout: true }),
     ...(context.isSeparate || fields[separateField] === true ? { isSeparate: true } : {}),
     ...(deregisterAfterMs ? { deregisterAfterMs: Math.max(deregisterAfterMinMs, deregisterAfterMs) } : {}),
   };
+}
+
+export function readTag(value: unknown, path: FieldPath, reader: FieldReader): string | undefined {
+  return reader.text(value, path, { lengthMax: tagCharsMax, pattern: oneLine, expected: 'a tag (text on one line)' });
+}
+
+function readTagOfCheck(
+  fields: Readonly<Record<string, unknown>>,
+  path: FieldPath,
+  reader: FieldReader,
+): string | undefined {
+  if (fields.tag === undefined) return undefined;
+  if (fields.status !== undefined) {
+    reader.fail([...path, 'status'], 'cannot be set with tag: the instance lacks the tag until the check has passed');
+  }
+  if (fields.deregister_critical_after !== undefined) {
+    reader.fail([...path, 'deregister_critical_after'], 'cannot be set with tag: such a check does not affect health');
+  }
+  return readTag(fields.tag, [...path, 'tag'], reader);
 }
 
 /** `http` -> `HTTP`, `os_service` -> `OS service`. */
@@ -114,7 +136,7 @@ function readId(
     for (let number = 2; taken.has(id); number++) id = `${kind}-${number}`;
     return id;
   }
-  const rule = { lengthMax: 255, pattern: checkId, expected: 'an id (text on one line)' };
+  const rule = { lengthMax: 255, pattern: oneLine, expected: 'an id (text on one line)' };
   const id = reader.text(fields.id, [...path, 'id'], rule);
   if (id !== undefined && taken.has(id)) return reader.fail([...path, 'id'], `another check has the id ${shown(id)}`);
   return id;

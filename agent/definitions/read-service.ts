@@ -21,7 +21,7 @@ import { ConsulFields } from './consul-fields.ts';
 import { serviceKeys } from './definition-keys.ts';
 import { type FieldPath, type FieldReader, shown } from './field-reader.ts';
 import { readAccepted } from './read-accepted.ts';
-import { type CheckContext, readCheck } from './read-check.ts';
+import { type CheckContext, readCheck, readTag } from './read-check.ts';
 import { readPorts } from './read-ports.ts';
 import { hasDefaultTcp } from './recovered-fields.ts';
 import {
@@ -96,6 +96,7 @@ function readFaultless(
       ? { enableTagOverride: true as const }
       : {}),
   };
+  refuseTagConflicts(rest, at('checks'), reader);
   const octets = Buffer.byteLength(
     JSON.stringify([rest.tags, rest.meta, rest.taggedAddresses, rest.checks.map(textsOf), ...(rest.ports ?? [])]),
   );
@@ -109,8 +110,22 @@ function readFaultless(
 }
 
 /** What the record has of a check, besides its output. */
-function textsOf({ id, name, notes }: CheckDefinition): readonly string[] {
-  return [id, name, notes];
+function textsOf({ id, name, notes, tag }: CheckDefinition): readonly string[] {
+  return tag === undefined ? [id, name, notes] : [id, name, notes, tag, tag];
+}
+
+function refuseTagConflicts(
+  { checks, tags }: Pick<ServiceDefinition, 'checks' | 'tags'>,
+  path: FieldPath,
+  reader: FieldReader,
+): void {
+  const checked = new Set(checks.flatMap(({ tag }) => tag ?? []));
+  for (const tag of checked) {
+    if (!tags.some((fixed) => dnsLabel(fixed) === dnsLabel(tag))) continue;
+    reader.fail(path, `a check sets the tag ${shown(tag)}, which the instance always has; remove it from tags`);
+  }
+  if (tags.length + checked.size > tagsMax)
+    reader.fail(path, `at most ${tagsMax} tags are allowed, with those of checks`);
 }
 
 function readName(value: unknown, path: FieldPath, reader: FieldReader, octetsMax?: number): string | undefined {
@@ -190,9 +205,8 @@ function readFlag(value: unknown, path: FieldPath, reader: FieldReader): boolean
 }
 
 function readTags(value: unknown, path: FieldPath, reader: FieldReader): readonly string[] {
-  const rule = { lengthMax: tagCharsMax, pattern: /^\P{Cc}+$/u, expected: 'a tag (text on one line)' };
   const tags = reader.list(value, path, tagsMax) ?? [];
-  return [...new Set(tags.flatMap((tag, index) => reader.text(tag, [...path, index], rule) ?? []))];
+  return [...new Set(tags.flatMap((tag, index) => readTag(tag, [...path, index], reader) ?? []))];
 }
 
 /** Consul's clients compare what they get with what they sent, so nothing is left out. */

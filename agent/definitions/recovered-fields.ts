@@ -7,6 +7,7 @@
 
 import { isMapping } from '../../common/runtime/parsed-values.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
+import { fixedTags } from '../../registry/records/instances/checked-tags.ts';
 import { givenNameOf, type Instance, type InstanceCheck } from '../../registry/records/instances/instance.ts';
 import { givenAddressOf } from '../../registry/records/instances/instance-value.ts';
 import { maintenanceType, worstStatus } from '../checks/check-status.ts';
@@ -70,7 +71,7 @@ export function recoveredFields(instance: Instance, { leaseTtlMs, nowMs, udpPort
     ...(port === 0 ? {} : { port }),
     ...portsAsFields(instance),
     ...([instance, ...(instance.ports ?? [])].some(({ namesTcp }) => namesTcp) ? { [tcpMark]: true } : {}),
-    tags: instance.tags,
+    tags: fixedTags(instance),
     meta,
     weight: instance.weight,
     warning_weight: instance.warningWeight ?? 1,

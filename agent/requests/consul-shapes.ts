@@ -12,6 +12,7 @@ import type { Node } from '../../registry/records/nodes/node.ts';
 import type { RunningCheck } from '../checks/running-check.ts';
 import { checkTiming } from '../definitions/check-timing.ts';
 import type { LocalService } from '../state/local-service.ts';
+import { isHealthCheck } from '../state/local-service.ts';
 import { type Maintenance, maintenanceReport, nodeSubject } from '../state/maintenance.ts';
 import { agentCheckId } from '../state/running-checks.ts';
 import { nodeId } from './node-id.ts';
@@ -137,7 +138,7 @@ export interface NodeHealth {
 /** All checks of a service, or those of the node if there is none. */
 export function agentChecks(service: LocalService | undefined, of: NodeHealth, node: string): readonly Fields[] {
   const { maintenance } = of;
-  const checks = of.checks.map((check) => agentCheck(service, check, node));
+  const checks = of.checks.filter(isHealthCheck).map((check) => agentCheck(service, check, node));
   if (maintenance === undefined) return checks;
   const { summary, ...report } = maintenanceReport(service?.definition.id ?? nodeSubject, maintenance);
   return [...checks, checkEntry(node, service, { ...report, notes: summary, output: '' })];

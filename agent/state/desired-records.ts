@@ -3,6 +3,7 @@
 
 import { objectIn } from '../../common/runtime/json-in.ts';
 import type { DesiredRecord, DesiredRecords } from '../../registry/publish/desired-record.ts';
+import { passedTags } from '../../registry/records/instances/checked-tags.ts';
 import { consulDetails } from '../../registry/records/instances/consul-details.ts';
 import {
   formatInstance,
@@ -41,6 +42,7 @@ export interface InstanceState {
   /** The address of the service, or else of the host. */
   readonly address: string;
   readonly checks: readonly CheckReport[];
+  readonly tagChecks?: readonly (CheckReport & { readonly tag: string })[];
   readonly node: string;
   /** The keeper then cannot repeat its checks. */
   readonly isGuarded?: boolean;
@@ -54,7 +56,7 @@ export interface InstanceState {
  * in the name of a service, which a key cannot have; DNS uses the same label either way.
  */
 export function instanceRecord(state: InstanceState): KeyedRecord {
-  const { definition, address, checks, isGuarded, node, ofNode = {}, since } = state;
+  const { definition, address, checks, isGuarded, node, ofNode = {}, since, tagChecks = [] } = state;
   const names = serviceNames(definition.service);
   const { id, port, protocol, tags, meta, weight, priority } = definition;
   const status = worstStatus(checks.map((check) => check.status));
@@ -67,7 +69,7 @@ export function instanceRecord(state: InstanceState): KeyedRecord {
     port,
     protocol,
     ...(definition.namesTcp ? { namesTcp: true } : {}),
-    tags,
+    tags: [...tags, ...passedTags(tagChecks)],
     meta,
     weight,
     priority,
@@ -75,6 +77,7 @@ export function instanceRecord(state: InstanceState): KeyedRecord {
     since,
     node,
     checks: checks.map(storedCheck),
+    ...(tagChecks.length > 0 && { tagChecks: tagChecks.map((it) => ({ ...storedCheck(it), tag: it.tag })) }),
     ...consulDetails(definition),
     ...namedPorts(definition),
     ...(definition.address === '' ? { onHostAddress: true } : {}),
@@ -85,11 +88,10 @@ export function instanceRecord(state: InstanceState): KeyedRecord {
     ...(isGuarded && { isGuarded }),
   };
   const whole = formatInstance(instance);
+  const hasWording = [...checks, ...tagChecks].some(({ summary }) => summary !== '');
+  const essence = hasWording ? formatInstance(withoutWordings(instance)) : whole;
   // Nobody could read a larger one, and the output of checks is what can be left out.
-  const isTooLarge = Buffer.byteLength(whole) > instanceBytesMax;
-  const value = isTooLarge ? formatInstance({ ...instance, checks: instance.checks.map(withoutWording) }) : whole;
-  const hasWording = instance.checks.some(({ output }) => output !== '');
-  const essence = hasWording ? formatInstance({ ...instance, checks: instance.checks.map(withoutWording) }) : value;
+  const value = Buffer.byteLength(whole) > instanceBytesMax ? essence : whole;
   const shared = definition.enableTagOverride ? { isShared: true as const } : {};
   return { key: instanceKey(names.service, slot), record: { subject: `instance ${id}`, value, essence, ...shared } };
 }
@@ -102,8 +104,17 @@ function storedCheck({ summary, ...check }: CheckReport): InstanceCheck {
  * The first output counts as a change, because an operator who looks up why an instance is critical
  * must find the reason.
  */
-function withoutWording(check: InstanceCheck): InstanceCheck {
+function withoutWording<Check extends InstanceCheck>(check: Check): Check {
   return { ...check, output: check.output === '' ? '' : '…' };
+}
+
+function withoutWordings(instance: Instance): Instance {
+  const { checks, tagChecks } = instance;
+  return {
+    ...instance,
+    checks: checks.map(withoutWording),
+    ...(tagChecks && { tagChecks: tagChecks.map(withoutWording) }),
+  };
 }
 
 /** Returns the records with a status that takes the instances out of the answers. */

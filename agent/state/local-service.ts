@@ -76,7 +76,9 @@ export class Service implements LocalService {
   get status(): CheckStatus {
     const reported = this.#reports().map(({ status }) => status);
     // Checks that cannot be probed yet count with their initial status.
-    const waiting = this.definition.checks.filter(({ id }) => !this.checks.some((check) => check.definition.id === id));
+    const waiting = this.definition.checks.filter(
+      ({ id, tag }) => tag === undefined && !this.checks.some((check) => check.definition.id === id),
+    );
     return worstStatus([...reported, ...waiting.map(({ schedule }) => schedule.initialStatus)]);
   }
 
@@ -108,6 +110,10 @@ export class Service implements LocalService {
       definition: this.definition,
       address: this.address,
       checks: this.#reports(),
+      tagChecks: this.checks.flatMap((check) => {
+        const { tag } = check.definition;
+        return tag === undefined ? [] : { ...reportOf(check), tag };
+      }),
       node: this.#surroundings.node,
       ofNode: this.#surroundings.locality,
       since: this.since,
@@ -119,11 +125,15 @@ export class Service implements LocalService {
   #reports(): readonly CheckReport[] {
     const { maintenance } = this;
     return [
-      ...this.checks.map(reportOf),
+      ...this.checks.filter(isHealthCheck).map(reportOf),
       ...(maintenance === undefined ? [] : [maintenanceReport(this.definition.id, maintenance)]),
       ...this.#surroundings.nodeReports(),
     ];
   }
+}
+
+export function isHealthCheck({ definition }: RunningCheck): boolean {
+  return definition.tag === undefined;
 }
 
 export function reportOf({ definition, since, state }: RunningCheck): CheckReport {

@@ -79,11 +79,15 @@ export class RunningChecks {
 
   #start(rowId: string, definition: CheckDefinition, older: RunningCheck | undefined): RunningCheck {
     const { log, onMemory, recall, refusalOfCheck } = this.#options;
-    const past = older === undefined ? recall?.(rowId, definition) : withNewTtl(older.memory);
+    const { tag } = definition;
+    const known = older === undefined ? recall?.(rowId, definition) : withNewTtl(older.memory);
+    // A tag needs a result of this run for this target: the primary may have changed since any other.
+    const past = tag === undefined || hasSameSubject(definition, older?.definition) ? known : undefined;
     const onChange = (state: CheckState, before: CheckState): void => {
       if (state.status !== before.status) {
         const fields = { service: rowId || 'the node', check: definition.id, output: state.summary };
-        log[state.status === 'passing' ? 'info' : 'warn'](`check ${before.status} -> ${state.status}`, fields);
+        const level = state.status === 'passing' || tag !== undefined ? 'info' : 'warn';
+        log[level](`check ${before.status} -> ${state.status}`, { ...fields, ...(tag && { tag }) });
       }
       this.#onChange(rowId);
     };
@@ -99,6 +103,10 @@ export class RunningChecks {
 
 function idOf({ check, service }: LocalCheck): string {
   return service === undefined ? check.definition.id : agentCheckId(service, check);
+}
+
+function hasSameSubject(check: CheckDefinition, other: CheckDefinition | undefined): boolean {
+  return check.tag === other?.tag && JSON.stringify(check.target) === JSON.stringify(other?.target);
 }
 
 /** A process that registers again with other settings starts a new TTL. */

@@ -202,7 +202,8 @@ function readPolicy(section: Part): ServicePolicy {
     return [propertyName(name), 'value' in parsed ? parsed.value : part.invalid(parsed.expected)];
   };
   const given = Object.fromEntries(section.fields(read, [...policyFields(policyDefaults).keys()]));
-  return policyOf({ ...policyDefaults, failbackAfter: policyDefaults.failbackMs, ...given } as PolicyValues);
+  const values = { ...policyDefaults, failbackAfter: policyDefaults.failbackMs, ...given } as PolicyValues;
+  return policyOf(values, { has: (name) => propertyName(name) in given });
 }
 
 function readIntention(section: Part): Required<WantedService>['intention'] {

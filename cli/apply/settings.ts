@@ -6,7 +6,11 @@ import { formatDuration } from '../../common/runtime/units.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
 import type { Intention } from '../../registry/records/intentions/intention.ts';
 import { entriesOf } from '../../registry/records/intentions/intention-change.ts';
-import { policyDefaults, type ServicePolicy } from '../../registry/records/routing/service-policy.ts';
+import {
+  impliedNodeWarning,
+  policyDefaults,
+  type ServicePolicy,
+} from '../../registry/records/routing/service-policy.ts';
 import type { ServiceRules } from '../../registry/records/routing/service-rules.ts';
 import { type Split, splitText, tagShareOf } from '../../registry/records/routing/split.ts';
 import {
@@ -55,6 +59,7 @@ export function policyFields(policy: ServicePolicy): ReadonlyMap<string, Written
     failover: policy.failover,
     'failback-after': formatDuration(policy.failbackMs),
     warning: policy.warning,
+    'node-warning': policy.nodeWarning,
   };
   return new Map(Object.entries(fields));
 }
@@ -86,7 +91,7 @@ export function sectionsOf(
   const needsList = splitText(split) !== splitText(inUsualOrder(split)) && rivalTags(split, instances).length > 0;
   if (split.length > 0) sections.set('split', needsList ? split.map((it) => mapOf([it])) : mapOf(inUsualOrder(split)));
   if (policy !== undefined) {
-    const defaults = policyFields(policyDefaults);
+    const defaults = policyFields({ ...policyDefaults, nodeWarning: impliedNodeWarning(policy.warning) });
     sections.set(
       'policy',
       new Map([...policyFields(policy)].filter(([name, it]) => `${it}` !== `${defaults.get(name)}`)),

@@ -3,6 +3,7 @@
 
 import { printableLine } from '../../common/printable-text.ts';
 import type { ExplainedInstance, Explanation } from '../../registry/journal/explanation.ts';
+import { tagTexts } from '../../registry/records/instances/checked-tags.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
 import { type ChainLink, linkNames, linkText } from '../../registry/records/instances/verdict.ts';
 import { causeIn, isLost, type JournalEntry } from '../../registry/records/journal/journal-entry.ts';
@@ -72,6 +73,7 @@ function instanceText(explained: ExplainedInstance, { nowMs, refusing, troubles,
   else if (hiddenBy !== undefined && chain.every(({ state }) => state !== 'warning')) {
     lines.push(`  ${printableLine(verdict.broken!.evidence)}`);
   } else lines.push(...chain.flatMap((link) => linkLines(link, words)));
+  lines.push(...tagTexts(instance).map((text) => `  ${printableLine(text.slice(0, evidenceCharsMax))}`));
   const probe = refusing.get(instance);
   if (probe !== undefined) {
     lines.push(`  BUT it ${printableLine(refusalText(probe))}`, `  what to do: ${refusalAdvice(probe)}`);

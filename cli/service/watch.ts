@@ -94,9 +94,11 @@ async function runFor({ clock, env, out }: Session, { command, entry, timeoutMs 
 }
 
 function variablesOf(entry: JournalEntry): CommandEnvironment {
-  // Errors of requests and rules change no status.
+  // Errors of requests, rules and tags change no status.
   const { before, after } =
-    isReported(entry) || entry.kind === 'rules' ? { before: '', after: '' } : changeWords(entry);
+    isReported(entry) || entry.kind === 'rules' || entry.kind === 'tags'
+      ? { before: '', after: '' }
+      : changeWords(entry);
   const values = {
     SERVICE: entry.service,
     INSTANCE: entry.kind === 'service' || entry.kind === 'rules' ? '' : entry.name,

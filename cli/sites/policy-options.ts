@@ -43,12 +43,21 @@ export const policyOptions = {
     section,
     help: 'instances with a warning: leave them out, return them if no other passes anywhere, or always return them',
   },
+  'node-warning': {
+    kind: 'enum',
+    default: policyDefaults.nodeWarning,
+    values: warningRules,
+    section,
+    help: 'the same for instances whose only warning is that of a node check; if you give --warning, that is the default',
+  },
 } as const;
 
 export type PolicyValues = OptionValues<typeof policyOptions>;
 
-export function policyOf(values: PolicyValues): ServicePolicy {
+/** `given`: the names of the flags or fields that the user has set. */
+export function policyOf(values: PolicyValues, given: Pick<ReadonlySet<string>, 'has'>): ServicePolicy {
   const { failbackAfter, failover, minInstances, preferZone, warning } = values;
+  const nodeWarning = given.has('warning') && !given.has('node-warning') ? warning : values.nodeWarning;
   const names = failover.flatMap((each) => each.split(',')).map((name) => name.trim().toLowerCase());
   const repeated = names.find((name, at) => names.indexOf(name) !== at);
   if (repeated !== undefined) throw usageError(`--failover: ${repeated} is there twice`);
@@ -56,7 +65,7 @@ export function policyOf(values: PolicyValues): ServicePolicy {
   if (minInstances > 1 && !preferZone && names.length === 0) {
     throw usageError('--min-instances has no effect without --prefer-zone or --failover');
   }
-  return { preferZone, minInstances, failover: names, failbackMs: Math.round(failbackAfter), warning };
+  return { preferZone, minInstances, failover: names, failbackMs: Math.round(failbackAfter), warning, nodeWarning };
 }
 
 /**

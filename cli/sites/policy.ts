@@ -23,7 +23,7 @@ export const servicePolicy = defineVerb({
   async run({ args: [action, ...args], given, values, session }) {
     const stray = action === 'set' ? undefined : Object.keys(policyOptions).find((name) => given.has(name));
     if (stray !== undefined) throw usageError(`--${stray} is a flag of "service policy set"`);
-    if (action === 'set') await set(session, nameOf(args, action), policyOf(values));
+    if (action === 'set') await set(session, nameOf(args, action), policyOf(values, given));
     else if (action === 'remove') await remove(session, nameOf(args, action));
     else if (action === 'show') await show(session, args.length === 0 ? undefined : nameOf(args, action));
     else throw usageError('service policy needs one of: set NAME [flags], show [NAME], remove NAME');

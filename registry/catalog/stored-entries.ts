@@ -350,10 +350,11 @@ function isSamePlace(before: StoredEntry, reading: Reading): boolean {
 
 /** The record has the same revision, so only what is applied to it can differ. */
 function isSameInstance(old: InstanceEntry, { instance, modRevision }: InstanceEntry): boolean {
-  const { address, hold, isNodeDrained, isTwinInMaintenance, port, since, status } = old.instance;
+  const { address, hold, isNodeDrained, isTwinInMaintenance, port, since, status, tags } = old.instance;
   return (
     old.modRevision === modRevision &&
     status === instance.status &&
+    (instance.tagChecks === undefined || `${tags}` === `${instance.tags}`) &&
     since === instance.since &&
     isNodeDrained === instance.isNodeDrained &&
     isTwinInMaintenance === instance.isTwinInMaintenance &&

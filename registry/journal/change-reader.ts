@@ -39,6 +39,7 @@ import { holderText, type LeaseRecord, leaseRecords } from '../records/leases/le
 import { failedNodeRecords } from '../records/nodes/node.ts';
 import { narrowed } from './change-times.ts';
 import { rulesFacts } from './rules-entry.ts';
+import { tagsFacts } from './tags-entry.ts';
 
 /** Leases whose holders have given them up; their instances are deleted right afterwards. */
 const endedLeasesMax = 1_000;
@@ -152,9 +153,10 @@ export class ChangeReader {
     }
     const changed = changesOf(events, this.#prefix).flatMap((change) => {
       const entry = this.#entryOf(change, notes.get(change.revision), timeOf(change.revision));
-      if (entry === undefined) return [];
       const { after } = change;
-      return after !== undefined && returned.has(after) ? returnedEntry(entry, returned.get(after)) : entry;
+      const isReturned = entry !== undefined && after !== undefined && returned.has(after);
+      const tags = this.#tagsEntry(change, timeOf(change.revision));
+      return [isReturned ? returnedEntry(entry, returned.get(after)) : entry, tags].filter((it) => it !== undefined);
     });
     return marked.length === 0 ? changed : [...changed, ...marked].sort((a, b) => a.revision - b.revision);
   }
@@ -171,6 +173,15 @@ export class ChangeReader {
     const facts = change.subject.kind === 'node' ? this.#nodeFacts(change) : this.#instanceFacts(change, time);
     if (facts === undefined) return undefined;
     return withNote(journalEntry({ ...time, revision: change.revision, ...facts }), note);
+  }
+
+  #tagsEntry({ after, before, revision, subject }: RegistryChange, time: ChangeTime): JournalEntry | undefined {
+    if (subject.kind !== 'instance' || after === undefined) return undefined;
+    // Few instances have such checks, and parsing all of them again would slow a burst down.
+    if (![before, after].some((kv) => kv?.value.includes('"tagChecks"'))) return undefined;
+    const [was, is] = [before && instanceOf(before, subject).instance, instanceOf(after, subject).instance];
+    const facts = is && tagsFacts(was, is);
+    return facts && journalEntry({ ...time, ...facts, revision, actor: this.#holderOf(after) });
   }
 
   #nodeFacts(change: RegistryChange): Facts | undefined {
@@ -287,9 +298,13 @@ export class ChangeReader {
     const state = stateOf(found?.instance);
     if (isHeld) this.#held.set(instanceKey, state);
     else if (!this.#held.delete(instanceKey)) return []; // its agent is back, which is an entry already
-    // A later write only renews the hold.
-    if (found === undefined || (isHeld && prevKv !== undefined)) return [];
+    if (found === undefined) return [];
     const { instance, record, service, slot } = found;
+    // A later write renews the hold, or takes a tag away.
+    if (isHeld && prevKv !== undefined) {
+      const facts = instance && tagsFacts(heldInstance(instanceKey, prevKv.value, this.#prefix)?.instance, instance);
+      return facts ? [journalEntry({ ...time, ...facts, revision: kv!.modRevision, actor: keeperName })] : [];
+    }
     const isOver = time.atMs + clockToleranceMs >= record.untilMs;
     const end = isOver ? 'its agent did not return in time' : 'the record of its hold was deleted';
     return [

@@ -59,7 +59,7 @@ export function thinnedEntries(entries: readonly JournalEntry[]): JournalEntry[]
   for (const entry of entries) {
     const subject = subjectOf(entry);
     const before = open.get(subject);
-    if (isMergeable(entry) || isReported(entry)) {
+    if (isMergeable(entry) || isReported(entry) || entry.kind === 'tags') {
       open.set(subject, before === undefined ? entry : mergedEntry(before, entry));
     } else {
       if (before !== undefined) done.push(before);

@@ -11,7 +11,13 @@ import { intentionRecords } from '../records/intentions/intention.ts';
 import { IntentionTable } from '../records/intentions/intention-table.ts';
 import { instanceKey } from '../records/layouts/key-layout.ts';
 import { everyService, policyName, routingPrefix } from '../records/routing/routing-keys.ts';
-import { policyDefaults, policyRecords, type WarningRule } from '../records/routing/service-policy.ts';
+import {
+  policyDefaults,
+  policyRecords,
+  type ServicePolicy,
+  type WarningRule,
+  warningRuleOf,
+} from '../records/routing/service-policy.ts';
 import { noRules, rulesRecords, type ServiceRules } from '../records/routing/service-rules.ts';
 import { isHiddenBy, noSplit, type Split } from '../records/routing/split.ts';
 import { eachBelow, type TermContext } from './keeper-calls.ts';
@@ -30,7 +36,7 @@ export class ServingRules {
   readonly #prefixes: readonly string[];
   readonly #marks: DrainMarks;
   /** By `policyName`. */
-  readonly #warningRules = new Map<string, WarningRule>();
+  readonly #policyOf = new Map<string, ServicePolicy>();
   readonly #trafficRules = new Map<string, ServiceRules | 'unreadable'>();
   #intentions = new IntentionTable();
   #loadedRevision = 0;
@@ -54,7 +60,7 @@ export class ServingRules {
       });
     }
     this.#marks.replace([]);
-    this.#warningRules.clear();
+    this.#policyOf.clear();
     this.#trafficRules.clear();
     this.#intentions = new IntentionTable();
     for (const row of rows) this.#set(row, true);
@@ -78,8 +84,8 @@ export class ServingRules {
     const key = Buffer.from(instanceKey(service, slot, this.#options.prefix)).toString('latin1');
     const { status } = this.#intentions.applyTo(this.#marks.applyTo(key, instance));
     if (status !== 'warning') return status === 'passing' ? 'always' : 'never';
-    const rule = this.#warningRules.get(policyName(service)) ?? this.#warningRules.get(everyService);
-    return standingOfWarnings[rule ?? policyDefaults.warning];
+    const policy = this.#policyOf.get(policyName(service)) ?? this.#policyOf.get(everyService);
+    return standingOfWarnings[warningRuleOf(policy ?? policyDefaults, instance)];
   }
 
   /** Undefined while its rules are unreadable: each host then has the last split that it could read. */
@@ -105,8 +111,8 @@ export class ServingRules {
     if (key.startsWith(this.#policies)) {
       const name = key.slice(this.#policies.length);
       const policy = isSet ? policyRecords.read(kv.value) : undefined;
-      if (policy === undefined) this.#warningRules.delete(name);
-      else this.#warningRules.set(name, ('value' in policy ? policy.value : policyDefaults).warning);
+      if (policy === undefined) this.#policyOf.delete(name);
+      else this.#policyOf.set(name, 'value' in policy ? policy.value : policyDefaults);
     } else if (key.startsWith(this.#rules)) {
       const name = key.slice(this.#rules.length);
       const rules = isSet ? rulesRecords.read(kv.value) : undefined;

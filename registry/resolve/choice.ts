@@ -8,7 +8,7 @@ import { isInZone } from '../records/instances/locality.ts';
 import { gradeOf, rankTiers, type Tier } from '../records/routing/nearest-tier.ts';
 import type { ServicePolicy } from '../records/routing/service-policy.ts';
 import type { Split } from '../records/routing/split.ts';
-import { admitsWarnings, type Selector, withSplit, withWarnings } from './selector.ts';
+import { hasLastResort, type Selector, withSplit, withWarnings } from './selector.ts';
 
 /** A datacenter, or the client's zone in its own, and what it is asked for. */
 export interface TierSource {
@@ -56,7 +56,7 @@ export class SelectedTier implements Tier {
   readonly #inDatacenter: Selection;
   #inZone: Selection | undefined;
 
-  constructor({ entry, label, place, split }: PlaceState, selector: Selector, hasWarnings: boolean) {
+  constructor({ entry, label, place, split }: PlaceState, selector: Selector, admit: (all: Selection) => Selection) {
     const { isHome, source, zone } = place;
     const selected = entry === undefined ? emptySelection : selector.select(entry, source.catalog, source.name);
     this.label = label;
@@ -68,7 +68,7 @@ export class SelectedTier implements Tier {
     this.isStale = !isHome && source.freshness !== 'live';
     this.ageMs = this.isStale ? source.lostForMs : 0;
     this.whole = entry?.whole() ?? emptySelection;
-    const admitted = hasWarnings ? withWarnings(selected) : selected;
+    const admitted = admit(selected);
     const isSplit = split.length > 0 && admitted.size > 0 && selector.follows?.(split);
     this.#inDatacenter = isSplit ? withSplit(admitted, split) : admitted;
     const { serving } = this.#inDatacenter;
@@ -130,15 +130,16 @@ export class Choice {
   review(states: readonly PlaceState[], nowMs: number): this {
     const policy = this.#policy;
     const at = this.#isLastResort ? -1 : this.tiers.indexOf(this.ranked[0]!);
-    const admitsAtOnce = admitsWarnings(policy, true);
-    const tiers = states.map((state) => new SelectedTier(state, this.selector, admitsAtOnce));
+    const tiersOf = (isLastResort: boolean): SelectedTier[] =>
+      states.map((state) => new SelectedTier(state, this.selector, (all) => withWarnings(all, policy, isLastResort)));
+    const tiers = tiersOf(false);
     this.tiers = tiers;
     this.ranked =
       tiers.length === 1 ? tiers.filter(({ passing }) => passing > 0) : this.#rank(states, tiers[at], nowMs);
     this.isEnough = this.ranked.length > 0 && gradeOf(this.ranked[0]!, policy) === 0;
-    this.#isLastResort = !admitsAtOnce && admitsWarnings(policy, this.ranked.length > 0);
+    this.#isLastResort = this.ranked.length === 0 && hasLastResort(policy);
     if (this.#isLastResort) {
-      this.tiers = states.map((state) => new SelectedTier(state, this.selector, true));
+      this.tiers = tiersOf(true);
       this.ranked = rankTiers(this.tiers, policy);
     }
     return this;

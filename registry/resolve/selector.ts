@@ -1,12 +1,14 @@
 // Which instances of a service a client asks for, and which of them the policy for warnings and the
 // split let it have. Pure.
 
+import { cached } from '../../common/runtime/cached.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import { emptySelection, type InstanceEntry, partOf, type Selection, versioned } from '../catalog/selection.ts';
 import type { ServiceEntry } from '../catalog/service-entry.ts';
 import type { Instance } from '../records/instances/instance.ts';
 import { dnsLabel } from '../records/names/dns-label.ts';
 import type { ServicePolicy } from '../records/routing/service-policy.ts';
+import { policyDefaults, warningRuleOf } from '../records/routing/service-policy.ts';
 import { isHiddenBy, type Split } from '../records/routing/split.ts';
 
 export interface Selector {
@@ -92,21 +94,24 @@ export function narrowed(
   };
 }
 
-const admitted = new WeakMap<Selection, { readonly version: number; readonly selection: Selection }>();
+const admitted = new WeakMap<Selection, { readonly version: number; readonly byRules: Map<string, Selection> }>();
 
-/** The selection in which instances with a warning serve. It is made once for each version. */
-export function withWarnings(all: Selection): Selection {
+/**
+ * The selection in which those instances with a warning serve that the policy admits. `isLastResort`: no instance
+ * serves otherwise. It is made once for each version.
+ */
+export function withWarnings(all: Selection, policy: ServicePolicy, isLastResort: boolean): Selection {
   if (all.traits.warnings === 0) return all;
-  const known = admitted.get(all);
-  if (known?.version === all.version) return known.selection;
-  const members = Array.from(all.members(), (member) =>
-    member.instance.status === 'warning'
-      ? { ...member, instance: { ...member.instance, isAdmitted: true as const } }
-      : member,
-  );
-  const selection = partOf(all, members);
-  admitted.set(all, { version: all.version, selection });
-  return selection;
+  if (admitted.get(all)?.version !== all.version) admitted.set(all, { version: all.version, byRules: new Map() });
+  return cached(admitted.get(all)!.byRules, `${policy.warning} ${policy.nodeWarning} ${isLastResort}`, () => {
+    const admit = (member: InstanceEntry): InstanceEntry => {
+      const rule = member.instance.status === 'warning' ? warningRuleOf(policy, member.instance) : 'skip';
+      const isAdmitted = rule === 'use' || (rule === 'last' && isLastResort);
+      return isAdmitted ? { ...member, instance: { ...member.instance, isAdmitted } } : member;
+    };
+    const members = Array.from(all.members(), admit);
+    return members.some(({ instance }) => instance.isAdmitted) ? partOf(all, members) : all;
+  });
 }
 
 const divided = new WeakMap<Selection, { readonly version: number; readonly selection: Selection }>();
@@ -126,15 +131,15 @@ export function withSplit(all: Selection, split: Split): Selection {
   return selection;
 }
 
-/** Whether clients get the instances with a warning. `hasOthers`: there are some that pass. */
-export function admitsWarnings(policy: ServicePolicy | undefined, hasOthers: boolean): boolean {
-  return policy?.warning === 'use' || (policy?.warning === 'last' && !hasOthers);
+/** Whether clients get some instances with a warning only if no other serves. */
+export function hasLastResort({ nodeWarning, warning }: ServicePolicy): boolean {
+  return warning === 'last' || nodeWarning === 'last';
 }
 
 /** For listings of one datacenter: the whole service as its clients get it, if none fails over. */
-export function asAnswered(entry: ServiceEntry, policy: ServicePolicy | undefined): Selection {
-  const whole = entry.whole();
-  return admitsWarnings(policy, whole.serving.length > 0) ? withWarnings(whole) : whole;
+export function asAnswered(entry: ServiceEntry, policy: ServicePolicy = policyDefaults): Selection {
+  const usual = withWarnings(entry.whole(), policy, false);
+  return hasLastResort(policy) && usual.serving.length === 0 ? withWarnings(entry.whole(), policy, true) : usual;
 }
 
 /** The members that a split does not hide, or all if it hides each. They decide how clients of the name are served. */

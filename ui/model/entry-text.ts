@@ -22,7 +22,7 @@ export function entryState(entry: JournalEntry): Mark {
   if (after?.isMaintenance) return 'maintenance';
   if (isLost(entry)) return 'gone';
   const isWanted = event === 'deregistered' || event === 'draining' || (event === 'released' && after === undefined);
-  if (isWanted || entry.kind === 'rules') return 'draining';
+  if (isWanted || entry.kind === 'rules' || entry.kind === 'tags') return 'draining';
   if (isUnreadable(entry)) return 'critical';
   if (after?.isUnchecked) return 'unchecked';
   if (event === 'held') return 'held';
@@ -42,6 +42,7 @@ export function entryWord(entry: JournalEntry): string {
   if (isUnreadable(entry)) return 'unreadable';
   if (event === 'errors-ended') return 'errors ended';
   if (event === 'rules-changed') return 'rules';
+  if (event === 'tags-changed') return 'tags';
   if (event === 'intention-changed') return 'intention';
   if (entry.kind === 'service') return event === 'no-instance' ? 'no instance' : 'alarm ended';
   if (event !== 'status') return event;

@@ -4,12 +4,14 @@
 
 import { isIP } from 'node:net';
 import { unmappedAddress } from '../../../common/host/address-octets.ts';
+import { attempt } from '../../../common/runtime/attempt.ts';
 import { messageOf } from '../../../common/runtime/error-text.ts';
 import { isMapping } from '../../../common/runtime/parsed-values.ts';
 import { declareRecord } from '../declaration.ts';
 import { withLease } from '../lifetimes.ts';
 import { labelProblem, quoted, serviceOctetsMax } from '../names/dns-label.ts';
 import { isSyncNode, nodeNameProblem } from '../names/node-name.ts';
+import type { TagCheck } from './checked-tags.ts';
 import { parseConsulDetails } from './consul-details.ts';
 import { parseHoldTerms } from './hold-terms.ts';
 import {
@@ -175,6 +177,7 @@ function instanceFrom(fields: Record<string, unknown>, defaults: InstanceDefault
     node: ownerOf(defaults.id) || textField(fields, 'node', ''),
     checks: checksField(fields.checks),
     ...(typeof ttl === 'number' && Number.isInteger(ttl) && ttl >= 0 ? { ttlSeconds: ttl } : {}),
+    ...(Array.isArray(fields.tagChecks) ? { tagChecks: tagChecksField(fields.tagChecks) } : {}),
     ...parseConsulDetails(fields),
     ...parseHoldTerms(fields),
     ...localityFields(fields),
@@ -348,6 +351,15 @@ function checksField(value: unknown): readonly InstanceCheck[] {
       ...(isMapping(definition) ? { definition } : {}),
       ...(ofNode === true ? { ofNode } : {}),
     };
+  });
+}
+
+/** Released versions ignore this field, so a wrong element must not keep an instance out now. */
+function tagChecksField(checks: readonly unknown[]): readonly TagCheck[] {
+  return checks.slice(0, checksMax).flatMap((value) => {
+    const { tag } = isMapping(value) ? value : {};
+    const [check] = attempt(() => checksField([value])) ?? [];
+    return check !== undefined && typeof tag === 'string' ? { ...check, tag } : [];
   });
 }
 

@@ -2,6 +2,7 @@
 // whether discovery may return it. instance-value.ts parses stored values; key-layout.ts maps keys
 // to instances.
 
+import type { TagCheck } from './checked-tags.ts';
 import { type ConsulDetails, consulDetails } from './consul-details.ts';
 import { type HoldTerms, holdTerms } from './hold-terms.ts';
 import { type Locality, locality } from './locality.ts';
@@ -70,6 +71,8 @@ export interface Instance extends ConsulDetails, HoldTerms, Locality, NamedPorts
   /** Name of the node on which it runs; empty if unknown. */
   readonly node: string;
   readonly checks: readonly InstanceCheck[];
+  /** The checks that decide some of its `tags`. */
+  readonly tagChecks?: readonly TagCheck[];
   /** What a sync has copied it from: `Kubernetes Service shop/web`. It can only be changed there. */
   readonly origin?: string;
   /** The node that it has in the system of its origin. `node` is that of the sync. */
@@ -130,7 +133,14 @@ export function isServing(instance: Instance): boolean {
 
 /** Its share of the clients. As in Consul, an instance with a warning has a weight of its own. */
 export function weightOf({ status, warningWeight = 1, weight }: Instance): number {
-  return status === 'warning' ? warningWeight : weight;
+  return status === 'warning' && weight > 0 ? warningWeight : weight;
+}
+
+/** Whether its status is a warning only because of checks of its node, such as that of a disk. */
+export function hasOnlyNodeWarnings({ checks, status }: Pick<Instance, 'checks' | 'status'>): boolean {
+  if (status !== 'warning') return false;
+  const failing = checks.filter((check) => check.status !== 'passing');
+  return failing.length > 0 && failing.every(({ ofNode }) => ofNode);
 }
 
 /**
@@ -165,6 +175,7 @@ export function formatInstance(instance: Instance): string {
     servesWarning: instance.servesWarning,
     namesTcp: instance.namesTcp,
     isGuarded: instance.isGuarded,
+    tagChecks: instance.tagChecks,
   });
 }
 

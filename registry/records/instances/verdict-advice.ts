@@ -30,7 +30,8 @@ const causes: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** `check` is not passing. */
-export function checkAdvice({ type, output, id }: InstanceCheck): string {
+export function checkAdvice({ type, output, id, ofNode }: InstanceCheck): string {
+  if (ofNode) return `the check ${id} is about the whole node: look at the machine, not at the service`;
   if (id === unguardedCheckId)
     return 'start "rollcall guard" on its machine; "rollcall intention show SERVICE" says what is missing';
   if (type === readinessCheckType) return 'Kubernetes decides this: look at the pods with "kubectl describe"';

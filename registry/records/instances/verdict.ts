@@ -148,8 +148,9 @@ function checksFinding({ id: instanceId, status, checks, since, hold }: Instance
 }
 
 /** Consul's default id of a check, `service:web-1`, says nothing that its instance does not. */
-function checkEvidence({ id, output }: InstanceCheck, instanceId: string): string {
+function checkEvidence({ id, ofNode, output }: InstanceCheck, instanceId: string): string {
   const text = oneLine(output) || 'no output';
+  if (ofNode && id !== agentCheck) return `node check ${id}: ${text}`;
   return id === `service:${instanceId}` ? text : `${id}: ${text}`;
 }
 

@@ -7,7 +7,13 @@
 // actor: 'agent on host-a' }.
 
 import { maskUrls } from '../../../common/runtime/mask-urls.ts';
-import { type Instance, type InstanceStatus, instanceStatuses, isServing } from '../instances/instance.ts';
+import {
+  hasOnlyNodeWarnings,
+  type Instance,
+  type InstanceStatus,
+  instanceStatuses,
+  isServing,
+} from '../instances/instance.ts';
 import { isInMaintenance } from '../instances/verdict.ts';
 import { reasonIn, type Wording } from '../names/wording.ts';
 
@@ -19,7 +25,8 @@ import { reasonIn, type Wording } from '../names/wording.ts';
  * `errors-ended`: proxies began and ceased to report that its requests fail. `no-instance` and
  * `no-instance-ended`: a service began and ceased to have callers but no instance. `rules-changed`: the
  * traffic rules of a service, or of `*`, have changed; the cause says how. `intention-changed`: the same for
- * its intention, also with the kind `rules`. `drain-ended`: a node is no longer drained.
+ * its intention, also with the kind `rules`. `drain-ended`: a node is no longer drained. `tags-changed`: a check has
+ * given the instance a tag, or taken it away.
  */
 export const journalEvents = [
   'registered',
@@ -37,11 +44,12 @@ export const journalEvents = [
   'rules-changed',
   'intention-changed',
   'drain-ended',
+  'tags-changed',
 ] as const;
 export type JournalEvent = (typeof journalEvents)[number];
 
-/** `traffic` is about an instance too, but says nothing about its state. `drain` is the same for a node. */
-export const journalKinds = ['instance', 'node', 'member', 'traffic', 'service', 'rules', 'drain'] as const;
+/** `traffic` and `tags` are about an instance too, but say nothing about its state. `drain` is the same for a node. */
+export const journalKinds = ['instance', 'node', 'member', 'traffic', 'service', 'rules', 'drain', 'tags'] as const;
 export type JournalKind = (typeof journalKinds)[number];
 
 export interface RecordedState {
@@ -55,7 +63,7 @@ export interface RecordedState {
 }
 
 export function recordedState(instance: Instance): RecordedState {
-  const state = { status: instance.status, isServing: isServing(instance) };
+  const state = { status: instance.status, isServing: isServing(instance) || hasOnlyNodeWarnings(instance) };
   return isInMaintenance(instance) ? { ...state, isMaintenance: true } : state;
 }
 
@@ -169,7 +177,7 @@ export function isMergeable({ before, event }: JournalEntry): boolean {
 
 /** Whether entries of this kind have a service and a slot. */
 export function namesInstance(kind: JournalKind): boolean {
-  return kind === 'instance' || kind === 'traffic';
+  return kind === 'instance' || kind === 'traffic' || kind === 'tags';
 }
 
 /** `node host-a`, `service web`: the subject of an entry that names no instance. */

@@ -6,6 +6,7 @@ import * as field from '../../../common/records/fields.ts';
 import type { RecordOf } from '../../../common/records/record-keys.ts';
 import { isWholeIn } from '../../../common/runtime/parsed-values.ts';
 import { declareRecord } from '../declaration.ts';
+import { hasOnlyNodeWarnings, type Instance } from '../instances/instance.ts';
 import { untilDeleted } from '../lifetimes.ts';
 import { scriptWords, type Wording } from '../names/wording.ts';
 import { settingsBytesMax } from './routing-keys.ts';
@@ -26,6 +27,15 @@ const failoverNames = field.mapped(
   (names) => [...new Set(names.map((name) => name.toLowerCase()))],
 );
 
+function warningRule(name: string): field.Field<WarningRule> {
+  return v.picklist(warningRules, `field ${name} must be one of ${warningRules.join(', ')}`);
+}
+
+/** The rule for warnings of the node in a policy that names none. `skip` is stored also if nobody chose it. */
+export function impliedNodeWarning(warning: WarningRule): WarningRule {
+  return warning === 'skip' ? 'use' : warning;
+}
+
 /** The failover policy of a service. Missing fields have their defaults. */
 export const policyRecords = declareRecord({
   key: 'routing/policies/SERVICE',
@@ -33,16 +43,21 @@ export const policyRecords = declareRecord({
   writers: ['operator'],
   lifetime: untilDeleted,
   restore: 'always',
-  schema: v.object({
-    preferZone: v.optional(v.boolean('field preferZone must be true or false'), false),
-    /** How many passing instances are enough for a zone or a datacenter. */
-    minInstances: v.optional(wholeNumber('minInstances', 1), 1),
-    /** Other datacenters, the nearest first. */
-    failover: v.optional(failoverNames, []),
-    /** How long a nearer zone or datacenter must have had enough before clients go back to it. */
-    failbackMs: v.optional(wholeNumber('failbackMs', 0), 10_000),
-    warning: v.optional(v.picklist(warningRules, `field warning must be one of ${warningRules.join(', ')}`), 'skip'),
-  }),
+  schema: field.mapped(
+    v.object({
+      preferZone: v.optional(v.boolean('field preferZone must be true or false'), false),
+      /** How many passing instances are enough for a zone or a datacenter. */
+      minInstances: v.optional(wholeNumber('minInstances', 1), 1),
+      /** Other datacenters, the nearest first. */
+      failover: v.optional(failoverNames, []),
+      /** How long a nearer zone or datacenter must have had enough before clients go back to it. */
+      failbackMs: v.optional(wholeNumber('failbackMs', 0), 10_000),
+      warning: v.optional(warningRule('warning'), 'skip'),
+      /** For instances whose only warnings are those of their node. */
+      nodeWarning: v.optional(warningRule('nodeWarning')),
+    }),
+    (policy) => ({ ...policy, nodeWarning: policy.nodeWarning ?? impliedNodeWarning(policy.warning) }),
+  ),
   bytesMax: settingsBytesMax,
   unreadable: 'absent',
 });
@@ -52,7 +67,7 @@ export const policyDefaults: ServicePolicy = policyRecords.parse('{}')!;
 
 /** `own zone, then this datacenter, then dc2; enough is 2 passing` */
 export function policyText(
-  { failover, minInstances, preferZone, warning }: ServicePolicy,
+  { failover, minInstances, nodeWarning, preferZone, warning }: ServicePolicy,
   words: Wording = scriptWords,
 ): string {
   const places = [...(preferZone ? ['own zone'] : []), 'this datacenter', ...failover];
@@ -60,7 +75,9 @@ export function policyText(
     places.length === 1
       ? 'all of this datacenter'
       : `${places.join(', then ')}; ${words('enough is N passing').replace('N', String(minInstances))}`;
-  return where + warningTexts[warning];
+  return (
+    where + warningTexts[warning] + (nodeWarning === impliedNodeWarning(warning) ? '' : nodeWarningTexts[nodeWarning])
+  );
 }
 
 const warningTexts: Readonly<Record<WarningRule, string>> = {
@@ -68,3 +85,14 @@ const warningTexts: Readonly<Record<WarningRule, string>> = {
   last: '; instances with a warning if no other passes',
   use: '; a warning counts as passing',
 };
+
+const nodeWarningTexts: Readonly<Record<WarningRule, string>> = {
+  skip: '; a warning of a node takes its instances out',
+  last: '; instances with a warning of their node if no other passes',
+  use: '; a warning of a node counts as passing',
+};
+
+/** The rule that applies to an instance with a warning. */
+export function warningRuleOf(policy: ServicePolicy, instance: Instance): WarningRule {
+  return hasOnlyNodeWarnings(instance) ? policy.nodeWarning : policy.warning;
+}
