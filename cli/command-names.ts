@@ -12,6 +12,7 @@ const unabbreviated: readonly string[] = [
   'node reset',
   'node show',
   'profile',
+  'service alias',
   'status',
 ];
 

@@ -43,6 +43,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'service traffic': ['web'],
   'service history': ['web --since 2h'],
   'service watch': ['web --on critical,expired -- ./alert.sh'],
+  'service alias': ['set basket cart', 'list'],
   'service policy': ['set web --prefer-zone --failover dc2', 'list'],
   'service rules': ['set reports --response-timeout 10m', 'list'],
   'service split': ['web canary=5 --watch 5m', 'list', 'show web', 'remove web'],

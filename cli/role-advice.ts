@@ -20,6 +20,7 @@ const roleToChange: Readonly<Record<string, string>> = {
   'node drain': 'operator',
   'service rules': 'operator',
   'service split': 'operator',
+  'service alias': 'deployer',
   'service policy': 'deployer',
   'intention allow': 'deployer',
   'intention revoke': 'deployer',

@@ -1,5 +1,6 @@
 // Shared by the `service` verbs: their usage errors, and service names.
 
+import { nameCharsMax } from '../registry/records/instances/instance.ts';
 import { everyService } from '../registry/records/routing/routing-keys.ts';
 import { ExitError } from './exit-error.ts';
 
@@ -25,4 +26,9 @@ export function serviceOrAllOf(args: readonly string[], verb: string): string {
   const name = serviceNameOf(args, verb);
   if (name === everyService || !name.includes(everyService)) return name;
   throw usageError(`"${name}" is not a service name: '*' stands only alone, for all services`);
+}
+
+/** Whether a settings file or an alias may have this name. */
+export function isPlainServiceName(name: string): boolean {
+  return /^\w[\w.-]*$/.test(name) && name.length <= nameCharsMax;
 }

@@ -31,6 +31,7 @@ import { kvExport, kvGet, kvList } from './kv/reads.ts';
 import { nodeForget, nodeRemove } from './node/node-forget.ts';
 import { nodeList, nodeShow } from './node/node-list.ts';
 import { resolverSetup } from './resolver/setup.ts';
+import { serviceAlias } from './rules/alias.ts';
 import { serviceRules } from './rules/rules.ts';
 import { serviceSplit } from './rules/split.ts';
 import { serviceCallers } from './service/callers.ts';
@@ -108,6 +109,7 @@ export const registryVerbs: readonly Verb[] = [
   serviceTraffic,
   serviceHistory,
   serviceWatch,
+  serviceAlias,
   servicePolicy,
   serviceRules,
   serviceSplit,

@@ -57,6 +57,7 @@ const sections: Record<SectionName, Schema> = {
     ['mode', { description: 'whether other callers are only reported, or refused', enum: intentionModes }],
     ['allow', { description: 'callers, and networks such as 10.9.0.0/24', ...names }],
   ]),
+  'alias-of': { description: 'the service that this name leads to', type: 'string' },
 };
 
 export function settingsSchema(): string {
@@ -67,7 +68,7 @@ export function settingsSchema(): string {
     properties: {
       '*': mapping(
         'the defaults',
-        Object.entries(sections).filter(([name]) => name !== 'intention'),
+        Object.entries(sections).filter(([name]) => name !== 'intention' && name !== 'alias-of'),
       ),
     },
     additionalProperties: mapping('the settings of one service', Object.entries(sections)),

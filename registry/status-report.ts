@@ -133,6 +133,7 @@ export class StatusReport {
     return {
       ...home.position,
       knowsRules: true,
+      knowsAliases: true,
       ...(problems.length > 0 && { problems }),
       ...(complaints.length > 0 && { complaints }),
       ...openIn(undefined),

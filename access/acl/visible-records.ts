@@ -50,6 +50,7 @@ import { readerOfName, readerRecords } from '../../registry/records/reports/read
 import { usageRecords } from '../../registry/records/reports/usage-record.ts';
 import { datacenterRecords } from '../../registry/records/routing/datacenter-record.ts';
 import { everyService } from '../../registry/records/routing/routing-keys.ts';
+import { aliasRecords } from '../../registry/records/routing/service-alias.ts';
 import { policyRecords } from '../../registry/records/routing/service-policy.ts';
 import { rulesRecords } from '../../registry/records/routing/service-rules.ts';
 import { withoutSecrets } from '../../registry/records/secret-fields.ts';
@@ -133,6 +134,7 @@ export const recordRules: ReadonlyMap<string, Rule> = new Map([
   [retirementRecords.prefix, onlyIf(seesService)],
   [policyRecords.prefix, onlyIf(seesRouting)],
   [rulesRecords.prefix, onlyIf(seesRouting)],
+  [aliasRecords.prefix, onlyIf((sees, _, value) => seesService(sees, aliasRecords.parse(value)?.service))],
   [intentionRecords.prefix, rewritten(intentionRecord)],
   [callerRecords.prefix, rewritten(guardCaller)],
   [guardEndpointRecords.prefix, onlyIf(seesGuardKey)],
@@ -247,8 +249,9 @@ function journalEntry(sees: Sees, packed: Fields): Fields | undefined {
   }
   if (kind === 'traffic') return seesPlace(sees, { ...entry }) ? concluded() : undefined;
   if (kind === 'service') return seesService(sees, name) ? concluded() : undefined;
-  // Its cause names callers.
-  if (entry.event === 'intention-changed') return seesRouting(sees, name) ? concluded() : undefined;
+  // Their causes name other services.
+  if (entry.event === 'intention-changed' || entry.event === 'alias-changed')
+    return seesRouting(sees, name) ? concluded() : undefined;
   if (kind === 'rules') return seesRouting(sees, name) ? shown() : undefined;
   return ['node', 'member', 'drain'].includes(kind) && seesNode(sees, name) ? shown() : undefined;
 }

@@ -15,6 +15,7 @@ import { kvRecords } from '../../registry/records/kv/kv-records.ts';
 import { ownPrefixes } from '../../registry/records/record-kinds.ts';
 import { subscriptionRecords } from '../../registry/records/reports/proxy-reports.ts';
 import { policyName } from '../../registry/records/routing/routing-keys.ts';
+import { aliasRecords } from '../../registry/records/routing/service-alias.ts';
 import { policyRecords } from '../../registry/records/routing/service-policy.ts';
 import { rulesRecords } from '../../registry/records/routing/service-rules.ts';
 import { below, only, readBelow, type WantedAccess, type WantedPermission } from './wanted-access.ts';
@@ -30,6 +31,7 @@ export const viewedPrefixes: readonly string[] = [
   ...['services/', 'nodes/', 'registry/', 'journal/', 'answering/', 'usage/'].map((area) => defaultPrefix + area),
   policyRecords.prefix,
   rulesRecords.prefix,
+  aliasRecords.prefix,
   intentionRecords.prefix,
   guardPrefix,
 ];
@@ -46,7 +48,7 @@ export function permissionsOfRole(role: string, foreignPrefixes: readonly string
     return { problem: 'expected viewer, operator, operator:SERVICE, deployer, deployer:SERVICE or editor:PREFIX' };
   const settings = [
     rulesRecords.prefix,
-    ...(name === 'deployer' ? [policyRecords.prefix, intentionRecords.prefix] : []),
+    ...(name === 'deployer' ? [policyRecords.prefix, aliasRecords.prefix, intentionRecords.prefix] : []),
   ];
   if (scope === undefined) {
     const written = [drainedPrefix(), nodeDrainRecords.prefix, ...settings].map(below);

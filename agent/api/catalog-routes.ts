@@ -115,9 +115,9 @@ export function addCatalogRoutes(
         pretty,
       ]);
       let view = caller.view();
-      const keyOf = ({ chosen, datacenter: place }: ReadState): string => {
+      const keyOf = ({ chosen, datacenter: place, name: meant }: ReadState): string => {
         const reader = view.mode === 'off' || view.rules?.showsAll(place) ? '' : `${view.mode} ${view.rules?.digest}`;
-        return `${reader} ${chosen?.key ?? ''} ${asked}`;
+        return `${reader} ${chosen?.key ?? ''} ${asked} ${meant}`;
       };
       const isCached = (state: ReadState): boolean => cacheOf(state.catalog).has(state.catalog.version, keyOf(state));
       if (!isCached(source.state()) && !turns.hasRoom()) {
@@ -136,15 +136,16 @@ export function addCatalogRoutes(
       const build = (): string => {
         const whole = { ...query, datacenter: state.datacenter, chosen: chosen?.selection, sees: view.sees };
         const isPlainWait = query.index > 0 && !pretty && query.filter === undefined;
-        const text = isPlainWait ? read.text?.(catalog, name, whole, texts) : undefined;
-        return text ?? JSON.stringify(answerTo(read, catalog, name, whole), null, pretty ? 4 : 0);
+        const text = isPlainWait ? read.text?.(catalog, state.name, whole, texts) : undefined;
+        return text ?? JSON.stringify(answerTo(read, catalog, state.name, whole), null, pretty ? 4 : 0);
       };
       const answer = cacheOf(catalog).get(catalog.version, keyOf(state), () =>
         query.index > 0 ? rests.build(subject, build) : build(),
       );
       if (view.hasHidden) filtered.add(answer);
       if (filtered.has(answer)) caller.markFiltered(context);
-      const services = serviceNamesIn(catalog, read, name);
+      // The test of a hot answer looks at one name, so that of an alias has none.
+      const services = state.name === name ? serviceNamesIn(catalog, read, name) : [];
       const isShared = other === undefined && source.hasRevisions && lostForMs === 0 && !filtered.has(answer);
       const common = { 'Content-Type': 'application/json; charset=utf-8', Vary: 'Accept-Encoding' };
       // A host that follows only some services learns that an absent one has come only when it is asked again.

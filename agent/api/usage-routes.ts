@@ -32,7 +32,9 @@ export function addUsageRoutes(router: Routes, { registry, usage }: UsageRoutesO
     const reports = await usage.read().catch((error: unknown) => {
       throw new Refusal(500, `the cluster did not carry out the request: ${messageOf(error)}`);
     });
-    const index = indexes.get(reports) ?? new UsageIndex({ usage: reports, instances: catalog.instances() });
+    const index =
+      indexes.get(reports) ??
+      new UsageIndex({ usage: reports, instances: catalog.instances(), aliases: catalog.routing.aliases });
     indexes.set(reports, index);
     const callers = (sees(service) ? index.callers(service) : []).filter(({ host }) => view.sees(toRead('node', host)));
     setJsonBody(

@@ -63,9 +63,10 @@ export class AskedQuery implements Watched, DatedRead {
     await this.readDefinitions();
     const question = this.#found()?.question;
     if (question === undefined) return;
-    await this.#registry.ownChanges({ service: question.service });
+    const service = this.#resolver.serviceOf(question.service);
+    await this.#registry.ownChanges({ service });
     const resolution = await this.#resolver.settle(question);
-    if (resolution.kind === 'found') await readNodes(this.#resolver, resolution.tier.place.source, question.service);
+    if (resolution.kind === 'found') await readNodes(this.#resolver, resolution.tier.place.source, service);
   }
 
   /** The datacenter that has the definitions. Throws a Refusal. */
@@ -81,7 +82,7 @@ export class AskedQuery implements Watched, DatedRead {
     if (question === undefined) return [origin];
     const resolution = this.#resolver.resolve(question, false);
     const tier = resolution.kind === 'found' ? resolution.tier : lastTried(resolution, this.#resolver);
-    return [origin, ...basesOf(tier, resolution.tiers, question.service)];
+    return [origin, ...basesOf(tier, resolution.tiers, this.#resolver.serviceOf(question.service))];
   }
 
   /** Throws a Refusal. */
@@ -144,7 +145,7 @@ export class AskedQuery implements Watched, DatedRead {
     );
     const isFound = resolution.kind === 'found';
     const tier = isFound ? resolution.tier : lastTried(resolution, this.#resolver);
-    const shuffled = rowsOf(tier, question.service, random);
+    const shuffled = rowsOf(tier, this.#resolver.serviceOf(question.service), random);
     const rows = tier.datacenter === this.#datacenter ? this.#nearestFirst(shuffled, query.Service.Near) : shuffled;
     if (view.hasHidden) caller.markFiltered(context);
     const body = {

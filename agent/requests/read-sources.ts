@@ -31,6 +31,8 @@ export interface ReadState {
   readonly catalog: Catalog;
   readonly datacenter: string;
   readonly lostForMs: number;
+  /** The name that the answer is about: the one in the path, or the service of an alias. */
+  readonly name: string;
   /** With `?policy`: the instances that it gives, and what tells them from those of other tiers. */
   readonly chosen?: { readonly selection: Selection; readonly key: string };
 }
@@ -80,7 +82,7 @@ function listSource(registry: RegistrySource, { name, read }: Asked, datacenter:
     state() {
       const listing = known(resolver, resolver.list(need, datacenter, false));
       ({ catalog } = listing);
-      return { catalog, datacenter, lostForMs: listing.source.lostForMs };
+      return { catalog, datacenter, name, lostForMs: listing.source.lostForMs };
     },
     bases: () => [{ source: known(resolver, resolver.list(need, datacenter, false)).source }],
     index: () => indexOf(catalog, read, name),
@@ -90,7 +92,8 @@ function listSource(registry: RegistrySource, { name, read }: Asked, datacenter:
 
 function serviceSource(registry: RegistrySource, { name, query: { index }, read }: Asked, query: Query): ReadSource {
   const { resolver } = registry;
-  const { datacenter, service } = query;
+  const { datacenter } = query;
+  const target = (): string => resolver.serviceOf(query.service);
   let catalog: Catalog;
   let isWatched = true;
   return {
@@ -99,22 +102,23 @@ function serviceSource(registry: RegistrySource, { name, query: { index }, read 
     question: query,
     async prepare() {
       await registry.ownChanges(
-        (datacenter ?? resolver.home.datacenter) === resolver.home.datacenter ? { service } : 'routing',
+        (datacenter ?? resolver.home.datacenter) === resolver.home.datacenter ? { service: target() } : 'routing',
       );
       // Instances are shown with their nodes and beside those that have failed, but can do without.
-      const failed = settled((mayWait) => resolver.list({ service, isFailed: true }, datacenter, mayWait));
+      const failed = settled((mayWait) => resolver.list({ service: target(), isFailed: true }, datacenter, mayWait));
       const [{ tiers }] = await Promise.all([resolver.settle(query), failed]);
       const [first, ...others] = new Set(tiers.map(({ place }) => place.source));
       // A failover must not wait for them.
-      for (const source of others) void readNodes(resolver, source, service, index === 0);
-      if (first !== undefined) isWatched = await readNodes(resolver, first, service, index === 0);
+      for (const source of others) void readNodes(resolver, source, target(), index === 0);
+      if (first !== undefined) isWatched = await readNodes(resolver, first, target(), index === 0);
       this.state();
     },
     state() {
       const { tier } = known(resolver, resolver.resolve(query, false));
       const { source } = tier.place;
       ({ catalog } = source);
-      const state = { catalog, datacenter: tier.datacenter, lostForMs: source.lostForMs };
+      const meant = target() === query.service ? name : target();
+      const state = { catalog, datacenter: tier.datacenter, name: meant, lostForMs: source.lostForMs };
       if (datacenter !== undefined) return state;
       const { passing, selection, zone } = tier;
       return { ...state, chosen: { selection, key: `${zone} ${passing} ${splitText(selection.split ?? [])}` } };
@@ -122,9 +126,12 @@ function serviceSource(registry: RegistrySource, { name, query: { index }, read 
     bases() {
       const { tier, tiers } = known(resolver, resolver.resolve(query, false));
       // Our own datacenter has the policy.
-      return [...(datacenter === undefined ? [{ source: resolver.status }] : []), ...basesOf(tier, tiers, service)];
+      return [...(datacenter === undefined ? [{ source: resolver.status }] : []), ...basesOf(tier, tiers, target())];
     },
-    index: () => (datacenter === undefined ? resolver.indexOf(query) : indexOf(catalog, read, name)),
+    index: () =>
+      datacenter === undefined
+        ? resolver.indexOf(query)
+        : Math.max(...resolver.namesOf(query).map((each) => indexOf(catalog, read, each))),
     subscribe: (listener) => resolver.subscribe(query, listener),
   };
 }

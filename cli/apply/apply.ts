@@ -1,9 +1,10 @@
-// `apply`: makes the rules, splits, policies and intentions in the cluster those of some files. DESIGN.md has the rules.
+// `apply`: makes the rules, splits, policies, intentions and aliases in the cluster those of some files. DESIGN.md has the rules.
 
 import { type FileFinding, findingText } from '../../common/files/file-finding.ts';
 import { ExitError, exitCodes, failure } from '../exit-error.ts';
 import { firstLines } from '../format/first-lines.ts';
 import { deployerOf, roleAdvice } from '../role-advice.ts';
+import { warnOfOldHosts } from '../rules/alias-checks.ts';
 import { warnOfOldReaders } from '../rules/rules-output.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
@@ -12,6 +13,7 @@ import { checkLatestCallers, confirmIntentions } from './intention-steps.ts';
 import { changeOf, placeIn, planOf, type ServicePlan } from './plan.ts';
 import { at, checkPlans, type Objection } from './plan-checks.ts';
 import { deniedChanges, writePlans } from './plan-writer.ts';
+import { sectionOf } from './settings.ts';
 import { readSettingsFiles } from './settings-files.ts';
 import { readSettings } from './settings-reader.ts';
 import { readStoredSettings } from './stored-settings.ts';
@@ -26,7 +28,7 @@ const options = {
   'exit-code': flag('with --dry-run: exit with 1 if there are differences'),
   'detailed-exit-code': flag('with --dry-run: exit with 2 if there are differences, and with 1 after any error'),
   prune: flag('also remove all sections and services that the files do not have'),
-  force: flag('override the safety checks of splits and intentions'),
+  force: flag('override the safety checks of splits, intentions and aliases'),
   timeout: durationFlag('10s', 'how long to wait for the hosts to confirm an intention'),
 } as const;
 
@@ -37,7 +39,7 @@ const unchanged = 'nothing has changed';
 export const apply: Verb = defineVerb({
   name: 'apply',
   usage: '-f FILE|DIR|- [flags]',
-  summary: 'sets rules, splits, policies and intentions from files',
+  summary: 'sets rules, splits, policies, intentions and aliases from files',
   details: [
     'A section in a file replaces the stored one. Other sections and services stay, unless you give --prune.',
     '"rollcall export" prints such a file, and "rollcall validate" checks one without a cluster.',
@@ -86,7 +88,7 @@ async function applyFiles(
   }
   if (values.dryRun) for (const plan of plans) report.show(plan);
   const denials = (await deniedChanges(session, plans)).flatMap(({ change: { kind }, plan }) => {
-    const place = kind === 'rules' ? placeIn(plan, kind, 'split') : placeIn(plan, kind);
+    const place = kind === 'rules' ? placeIn(plan, kind, 'split') : placeIn(plan, sectionOf(kind));
     return at(place, values.dryRun ? 'warning' : 'error', [
       `permission denied; ${roleAdvice(deployerOf(plan.service))}`,
     ]);
@@ -108,6 +110,7 @@ async function applyFiles(
   }
   report.say(`${counted(plans)} changed`);
   if (plans.some((plan) => changeOf(plan, 'rules')?.value)) await warnOfOldReaders(session);
+  if (plans.some((plan) => changeOf(plan, 'alias')?.value)) await warnOfOldHosts(session);
   await confirm();
   return 0;
 }

@@ -15,7 +15,7 @@ import { kindNames, readStoredSettings, settingKinds } from './stored-settings.t
 export const exportSettings: Verb = defineVerb({
   name: 'export',
   usage: '[SERVICE…] [flags]',
-  summary: 'prints rules, splits, policies and intentions as a file for apply',
+  summary: 'prints rules, splits, policies, intentions and aliases as a file for apply',
   details: 'The file is YAML, or JSON with -w json. Without a name, it has all services.',
   options: noOptions,
   async run({ args, session }) {

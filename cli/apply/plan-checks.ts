@@ -9,7 +9,9 @@ import { admissionTest, refusedCallers } from '../../network/intentions/review.t
 import type { Instance } from '../../registry/records/instances/instance.ts';
 import { entriesOf } from '../../registry/records/intentions/intention-change.ts';
 import { dayMs } from '../../registry/records/lifetimes.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { everyService } from '../../registry/records/routing/routing-keys.ts';
+import { chainProblem } from '../../registry/records/routing/service-alias.ts';
 import { splitText } from '../../registry/records/routing/split.ts';
 import { byService, emptiedServices } from '../../registry/resolve/split-parts.ts';
 import { splitRefusals, splitWarnings } from '../../registry/resolve/split-review.ts';
@@ -23,11 +25,12 @@ import { readAllLayouts } from '../reads/all-layouts.ts';
 import { readGuardRecords } from '../reads/guard-read.ts';
 import { recordedNodes } from '../reads/node-read.ts';
 import { readUsageIfAllowed } from '../reads/usage-read.ts';
+import { hiddenText } from '../rules/alias-checks.ts';
 import { readDivided } from '../rules/split-guard.ts';
 import type { Session } from '../session.ts';
 import { readFailoverCheck } from '../sites/policy-options.ts';
 import { changeOf, losesSplit, placeIn, type ServicePlan } from './plan.ts';
-import { type FilePosition, rivalTags } from './settings.ts';
+import { type FilePosition, rivalTags, sectionOf } from './settings.ts';
 
 /** `refusal`: an error that --force turns into a warning. */
 export type Objection = Omit<FileFinding, 'severity'> & { readonly severity: FileFinding['severity'] | 'refusal' };
@@ -52,18 +55,33 @@ export async function checkPlans(session: Session, plans: readonly ServicePlan[]
   const instances = await readInstances(session);
   const absent = changed.filter(
     ({ service, wanted }) =>
-      service !== everyService && !instances.has(service) && Object.keys(wanted.places).length > 0,
+      service !== everyService && !instances.has(service) && Object.keys(wanted.places).some((it) => it !== 'alias-of'),
   );
   const note = `these services have no instance yet: ${listed(absent.map(({ service }) => service))}`;
   return [
     ...changed.flatMap(unreadableRecords),
     ...(await checkSplits(session, plans, instances)),
     ...(await checkPolicies(session, changed)),
+    ...checkAliases(plans, instances),
     ...(await checkIntentions(session, changed, instances)),
     ...(await checkEnforcement(session, changed, instances)),
     ...(await checkRevocations(session, changed)),
     ...(absent.length === 0 ? [] : at({ file: '', line: null, field: '' }, 'warning', [note])),
   ];
+}
+
+function checkAliases(plans: readonly ServicePlan[], instances: Instances): Objection[] {
+  const aliases = new Map(plans.flatMap(({ after, service }) => (after.alias ? [[service, after.alias.service]] : [])));
+  return plans.flatMap((plan) => {
+    const [alias, service, place] = [plan.service, plan.after.alias?.service, placeIn(plan, 'alias-of')];
+    if (service === undefined || changeOf(plan, 'alias') === undefined) return [];
+    const [chain, hidden] = [chainProblem(aliases, { alias, service }), hiddenText(alias, instances.get(alias) ?? [])];
+    return [
+      ...at(place, 'error', chain === undefined ? [] : [chain]),
+      ...at(place, 'refusal', hidden === undefined ? [] : [hidden]),
+      ...at(place, 'warning', instances.has(labelOfService(service)) ? [] : [`${service} has no instance yet`]),
+    ];
+  });
 }
 
 /** The check of `intention mode SERVICE enforce`, for the intentions that exist and have instances. */
@@ -102,7 +120,7 @@ export async function checkEnforcement(
 function unreadableRecords(plan: ServicePlan): Objection[] {
   return plan.changes.flatMap(({ key, kind }) => {
     const problem = plan.stored.problems[kind];
-    const place = kind === 'rules' ? placeIn(plan, kind, 'split') : placeIn(plan, kind);
+    const place = kind === 'rules' ? placeIn(plan, kind, 'split') : placeIn(plan, sectionOf(kind));
     return problem === undefined ? [] : at(place, 'refusal', [`this drops ${key}, which cannot be read: ${problem}`]);
   });
 }

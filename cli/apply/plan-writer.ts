@@ -10,8 +10,8 @@ import { listed } from '../format/columns.ts';
 import type { Session } from '../session.ts';
 import type { RecordChange, ServicePlan } from './plan.ts';
 
-/** With three records of at most 8 KiB each, this is below etcd's defaults for operations and bytes. */
-const servicesPerTxn = 32;
+/** With four records of at most 8 KiB each and a note, this is below etcd's defaults for operations and bytes. */
+const servicesPerTxn = 31;
 /** The search for further ones would take a call for each. */
 const deniedMax = 20;
 

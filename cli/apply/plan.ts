@@ -3,7 +3,8 @@
 import { objectIn } from '../../common/runtime/json-in.ts';
 import { intentionChangeText } from '../../registry/records/intentions/intention-change.ts';
 import { everyService } from '../../registry/records/routing/routing-keys.ts';
-import { policyDefaults } from '../../registry/records/routing/service-policy.ts';
+import { aliasChangeText } from '../../registry/records/routing/service-alias.ts';
+import { impliedNodeWarning, policyDefaults } from '../../registry/records/routing/service-policy.ts';
 import { rulesChangeText } from '../../registry/records/routing/service-rules.ts';
 import { settingFields } from '../../registry/records/routing/traffic-settings.ts';
 import {
@@ -12,6 +13,7 @@ import {
   type SectionName,
   type ServiceRecords,
   type SettingKind,
+  sectionOf,
   type WantedService,
 } from './settings.ts';
 import { kindNames, type StoredService, settingKinds } from './stored-settings.ts';
@@ -51,7 +53,8 @@ export function planOf({ nowMs, prunes, ...all }: PlanInput): ServicePlan[] {
     const [stored, wanted] = [all.stored.get(service) ?? noneStored, all.wanted.get(service) ?? noneWanted];
     const after = recordsAfter(prunes ? {} : stored.records, { ...wanted, ...orderedSplit(wanted, stored) });
     const changes = kindNames.flatMap((kind): RecordChange[] => {
-      const isReplaced = prunes || wanted[kind] !== undefined || (kind === 'rules' && wanted.split !== undefined);
+      const isReplaced =
+        prunes || wanted[sectionOf(kind)] !== undefined || (kind === 'rules' && wanted.split !== undefined);
       const repair = isReplaced && stored.problems[kind] ? 'the unreadable record is dropped' : '';
       const text = [repair, changeText(kind, stored.records, after)].filter(Boolean).join(', ');
       if (text === '') return [];
@@ -92,12 +95,14 @@ function orderedSplit({ isSplitOrdered, split }: WantedService, stored: StoredSe
     : {};
 }
 
-function recordsAfter(kept: ServiceRecords, { intention, policy, rules, split }: WantedService): ServiceRecords {
+function recordsAfter(kept: ServiceRecords, wanted: WantedService): ServiceRecords {
+  const { intention, policy, rules, split } = wanted;
   const { split: keptSplit, ...keptRules } = kept.rules ?? {};
   const shares = split ?? keptSplit;
   return {
     rules: { ...(rules ?? keptRules), ...(shares?.length ? { split: shares } : {}) },
     policy: policy ?? kept.policy,
+    alias: wanted['alias-of'] ?? kept.alias,
     intention:
       intention === undefined
         ? kept.intention
@@ -109,11 +114,15 @@ function recordsAfter(kept: ServiceRecords, { intention, policy, rules, split }:
 function changeText(kind: SettingKind, before: ServiceRecords, after: ServiceRecords): string {
   if (kind === 'rules') return rulesChangeText({ before: before.rules ?? {}, after: after.rules ?? {} });
   if (kind === 'intention') return intentionChangeText({ before: before.intention, after: after.intention });
+  if (kind === 'alias') return aliasChangeText(before.alias, after.alias);
   if (after.policy === undefined) return before.policy === undefined ? '' : 'removed';
   const was = policyFields(before.policy ?? policyDefaults);
   const texts = [...policyFields(after.policy)].flatMap(([name, value]) => {
     const [is, old] = [`${value}` || 'none', `${was.get(name)}` || 'none'];
-    return is === old ? [] : `${name} ${is}${before.policy === undefined ? '' : ` (was ${old})`}`;
+    const isImplied =
+      name === 'node-warning' &&
+      [before, after].every(({ policy = policyDefaults }) => policy.nodeWarning === impliedNodeWarning(policy.warning));
+    return is === old || isImplied ? [] : `${name} ${is}${before.policy === undefined ? '' : ` (was ${old})`}`;
   });
   return texts.join(', ') || (before.policy === undefined ? 'the defaults' : '');
 }

@@ -21,6 +21,7 @@ import {
 } from '../../registry/records/routing/traffic-settings.ts';
 import { ExitError, failure } from '../exit-error.ts';
 import { entryOf } from '../intentions/input-checks.ts';
+import { isPlainServiceName } from '../service-arguments.ts';
 import { type PolicyValues, policyOf, policyOptions } from '../sites/policy-options.ts';
 import {
   type FilePosition,
@@ -152,10 +153,12 @@ const readers: { readonly [Name in SectionName]: (part: Part) => Required<Wanted
   split: readSplit,
   policy: readPolicy,
   intention: readIntention,
+  'alias-of': (part) =>
+    isPlainServiceName(part.text()) ? { service: part.text() } : part.invalid('the name of a service'),
 };
 
 function readService(services: Map<string, WantedService>, name: string, part: Part): void {
-  if (name !== everyService && !/^\w[\w.-]*$/.test(name))
+  if (name !== everyService && !isPlainServiceName(name))
     throw failure(`expected the name of one service, or "*" for all`);
   const service = services.get(policyName(name)) ?? { places: {} };
   if (services.set(policyName(name), service).size > settingsLimits.services)
@@ -166,6 +169,7 @@ function readService(services: Map<string, WantedService>, name: string, part: P
     if (earlier !== undefined) throw failure(`is also in ${earlier.file}:${earlier.line}`);
     if (section === 'intention' && name === everyService)
       throw failure('intentions have no wildcards: name one service');
+    if (section === 'alias-of' && name === everyService) throw failure('an alias is one name, and has no wildcards');
     service.places[section] = content.place;
     if (section === 'split' && 'items' in content.tree) service.isSplitOrdered = true;
     Object.assign(service, { [section]: readers[section](content) });

@@ -6,6 +6,7 @@ import { formatDuration } from '../../common/runtime/units.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
 import type { Intention } from '../../registry/records/intentions/intention.ts';
 import { entriesOf } from '../../registry/records/intentions/intention-change.ts';
+import type { ServiceAlias } from '../../registry/records/routing/service-alias.ts';
 import {
   impliedNodeWarning,
   policyDefaults,
@@ -20,7 +21,7 @@ import {
 } from '../../registry/records/routing/traffic-settings.ts';
 import type { policyOptions } from '../sites/policy-options.ts';
 
-export const sectionNames = ['rules', 'split', 'policy', 'intention'] as const;
+export const sectionNames = ['rules', 'split', 'policy', 'intention', 'alias-of'] as const;
 export type SectionName = (typeof sectionNames)[number];
 
 /** For all files of a run together, so that it fits into 768 MiB of memory. */
@@ -35,6 +36,7 @@ export interface WantedService {
   /** The split was a list. The order of a mapping has no meaning, because tools sort its keys. */
   isSplitOrdered?: boolean;
   policy?: ServicePolicy;
+  'alias-of'?: ServiceAlias;
   intention?: Omit<Intention, 'mode'> & { readonly mode: Intention['mode'] | undefined; readonly lacksAllow?: true };
   readonly places: Partial<Record<SectionName, FilePosition>>;
 }
@@ -44,9 +46,15 @@ export interface ServiceRecords {
   readonly rules?: ServiceRules | undefined;
   readonly policy?: ServicePolicy | undefined;
   readonly intention?: Intention | undefined;
+  readonly alias?: ServiceAlias | undefined;
 }
 
 export type SettingKind = keyof ServiceRecords;
+
+/** The section that has a record. The record of the rules has the split too. */
+export function sectionOf(kind: SettingKind): SectionName {
+  return kind === 'alias' ? 'alias-of' : kind;
+}
 
 /** Mappings are maps, because an object would reorder the tags of a split that are numbers. */
 export type Written = string | number | boolean | readonly Written[] | ReadonlyMap<string, Written>;
@@ -77,7 +85,7 @@ export function rivalTags(split: Split, instances: readonly Instance[]): string[
 
 /** The sections that are not empty. A policy with only defaults counts, because it replaces that of `*`. */
 export function sectionsOf(
-  { intention, policy, rules = {} }: ServiceRecords,
+  { alias, intention, policy, rules = {} }: ServiceRecords,
   instances: readonly Instance[],
 ): ReadonlyMap<SectionName, Written> {
   const sections = new Map<SectionName, Written>();
@@ -99,5 +107,6 @@ export function sectionsOf(
   }
   if (intention !== undefined)
     sections.set('intention', new Map(Object.entries({ mode: intention.mode, allow: entriesOf(intention) })));
+  if (alias !== undefined) sections.set('alias-of', alias.service);
   return sections;
 }

@@ -1,16 +1,23 @@
-// Reads the rules, policies and intentions of all services at one revision.
+// Reads the rules, policies, intentions and aliases of all services at one revision.
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { intentionRecords } from '../../registry/records/intentions/intention.ts';
 import { everyService, policyName } from '../../registry/records/routing/routing-keys.ts';
+import { aliasRecords } from '../../registry/records/routing/service-alias.ts';
 import { policyRecords } from '../../registry/records/routing/service-policy.ts';
 import { rulesRecords } from '../../registry/records/routing/service-rules.ts';
+import { ifAllowed } from '../exit-error.ts';
 import { readRows } from '../reads/registry-read.ts';
-import { withRoleAdvice } from '../role-advice.ts';
+import { roleAdvice, withRoleAdvice } from '../role-advice.ts';
 import type { Session } from '../session.ts';
 import type { ServiceRecords, SettingKind } from './settings.ts';
 
-export const settingKinds = { rules: rulesRecords, policy: policyRecords, intention: intentionRecords } as const;
+export const settingKinds = {
+  rules: rulesRecords,
+  policy: policyRecords,
+  intention: intentionRecords,
+  alias: aliasRecords,
+} as const;
 
 export const kindNames = Object.keys(settingKinds) as readonly SettingKind[];
 
@@ -28,11 +35,17 @@ export async function readStoredSettings(session: Session): Promise<ReadonlyMap<
   let revision = 0;
   for (const kind of kindNames) {
     const { prefix } = settingKinds[kind];
-    const read = await withRoleAdvice(readRows(session, prefix, revision), 'viewer');
+    const reading = readRows(session, prefix, revision);
+    // The roles that releases up to 0.6.0 have granted lack the aliases, and must keep working.
+    const read = await (kind === 'alias' ? ifAllowed(reading) : withRoleAdvice(reading, 'viewer'));
+    if (read === undefined) {
+      session.out.complain(`Warning: this user may not read aliases, so they are left out; ${roleAdvice('viewer')}`);
+      continue;
+    }
     revision ||= read.revision;
     for (const row of read.rows) {
       const name = row.key.toString().slice(prefix.length);
-      if (name !== policyName(name) || (name === everyService && kind === 'intention')) continue;
+      if (name !== policyName(name) || (name === everyService && (kind === 'intention' || kind === 'alias'))) continue;
       const service = services.get(name) ?? { records: {}, rows: {}, problems: {} };
       const parsed = settingKinds[kind].read(row.value);
       if ('problem' in parsed) service.problems[kind] = parsed.problem;

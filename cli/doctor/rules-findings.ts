@@ -1,14 +1,16 @@
-// What is wrong with traffic rules and splits. A cluster without them has no findings.
+// What is wrong with traffic rules, splits and aliases. A cluster without them has no findings.
 
 import { shellWord } from '../../common/shell-word.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
 import type { ReaderRecord } from '../../registry/records/reports/reader-record.ts';
 import { policyName } from '../../registry/records/routing/routing-keys.ts';
+import { type Aliases, chainProblem } from '../../registry/records/routing/service-alias.ts';
 import { rulesRecords } from '../../registry/records/routing/service-rules.ts';
 import { type Split, splitText } from '../../registry/records/routing/split.ts';
 import { byService, emptiedServices } from '../../registry/resolve/split-parts.ts';
 import type { UnreadableInstance } from '../reads/registry-read.ts';
 import { readRoutingIfAllowed } from '../reads/routing-read.ts';
+import { hiddenText, oldHostsText } from '../rules/alias-checks.ts';
 import { oldReadersText } from '../rules/rules-output.ts';
 import type { Session } from '../session.ts';
 import { placeInstances } from '../sites/placed-instances.ts';
@@ -25,6 +27,7 @@ export async function rulesFindings(
   const { table, unreadable } = await readRoutingIfAllowed(session);
   const { rules } = table;
   const broken = shortened(unreadable.filter(({ key }) => key.startsWith(rulesRecords.prefix)).map(unreadableFinding));
+  broken.push(...(await aliasFindings(session, table.aliases, instances)));
   if (rules.own.size === 0) return broken;
   const emptied = [...byService(instances)].flatMap(([label, own]) => emptiedServices(rules.splitOf(label), own));
   const hidden = emptied.map(async (label, at) => {
@@ -38,6 +41,17 @@ export async function rulesFindings(
     ...(old === undefined ? [] : [warning(subject, old, 'upgrade them')]),
   ];
   return findings.length > 0 ? findings : [ok(subject, 'the traffic rules are readable, and no host ignores them')];
+}
+
+async function aliasFindings(session: Session, aliases: Aliases, instances: readonly Instance[]): Promise<Finding[]> {
+  if (aliases.size === 0) return [];
+  const [own, old] = [byService(instances), await oldHostsText(session)];
+  const findings = [...aliases].flatMap(([alias, service]) => {
+    const text = chainProblem(aliases, { alias, service }) ?? hiddenText(alias, own.get(alias) ?? []);
+    const advice = `let only ${service} have instances, or run "rollcall service alias remove ${shellWord(alias)}"`;
+    return text === undefined ? [] : warning('aliases', text, advice);
+  });
+  return [...shortened(findings), ...(old === undefined ? [] : [warning('aliases', old, 'upgrade them')])];
 }
 
 function unreadableFinding({ key, problem: why }: UnreadableInstance): Finding {

@@ -23,7 +23,7 @@ import { readJournalIfPossible } from '../reads/journal-read.ts';
 import { suggestion } from '../reads/known-names.ts';
 import { recordedLeases, recordedNodes } from '../reads/node-read.ts';
 import { readServiceNames } from '../reads/registry-read.ts';
-import { othersHidden, readRoutingIfAllowed } from '../reads/routing-read.ts';
+import { followAlias, othersHidden, readRoutingIfAllowed } from '../reads/routing-read.ts';
 import { type ListedSync, readSyncs } from '../reads/sync-read.ts';
 import { readTroubles } from '../reads/usage-read.ts';
 import { readVacancies } from '../reads/vacancy-read.ts';
@@ -46,7 +46,7 @@ export const explain = defineVerb({
   async run({ args: [name = '', id, ...more], session }) {
     if (more.length > 0) throw usageError('explain needs the name of a service, and optionally the id of an instance');
     if (name === '') return explainAll(session);
-    return explainOne(session, serviceNameOf([name], 'explain'), id);
+    return explainOne(session, await followAlias(session, serviceNameOf([name], 'explain')), id);
   },
 });
 

@@ -2,8 +2,10 @@
 // Most often, a word was mistyped, or the service was registered under another name.
 
 import { nearestNames } from '../../common/config/nearest.ts';
+import { unaliased } from '../../registry/records/routing/service-alias.ts';
 import type { Session } from '../session.ts';
 import { readServiceNames } from './registry-read.ts';
+import { readAliases } from './routing-read.ts';
 
 const suggestionsMax = 3;
 
@@ -15,7 +17,7 @@ export function suggestion(names: readonly string[]): string {
 /** Names of other services that resemble this one. */
 export async function similarServices(session: Session, service: string): Promise<string> {
   const names = await readServiceNames(session);
-  return names.includes(service) ? '' : suggestion(nearestNames(service, names, suggestionsMax));
+  return names.includes(service) ? '' : otherName(session, service, names);
 }
 
 /**
@@ -25,5 +27,12 @@ export async function similarServices(session: Session, service: string): Promis
 export async function serviceHint(session: Session, service: string): Promise<string> {
   const names = await readServiceNames(session);
   if (names.includes(service)) return `; "rollcall explain ${service}" says why`;
-  return suggestion(nearestNames(service, names, suggestionsMax));
+  return otherName(session, service, names);
+}
+
+async function otherName(session: Session, service: string, names: readonly string[]): Promise<string> {
+  const target = unaliased(await readAliases(session), service);
+  return target === service
+    ? suggestion(nearestNames(service, names, suggestionsMax))
+    : `; it is an alias of ${target}`;
 }

@@ -1,6 +1,7 @@
 // Reads what a cluster knows about sites: the other datacenters, the policies, and its own name.
 
 import { isDenied } from '../../common/client/is-denied.ts';
+import { printableLine } from '../../common/printable-text.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { RoutingTable } from '../../registry/catalog/routing-table.ts';
 import { defaultPrefix } from '../../registry/records/declaration.ts';
@@ -8,6 +9,7 @@ import { intentionRecords } from '../../registry/records/intentions/intention.ts
 import { defaultDatacenter } from '../../registry/records/names/dns-label.ts';
 import { type Node, nodeRecords } from '../../registry/records/nodes/node.ts';
 import { routingPrefix } from '../../registry/records/routing/routing-keys.ts';
+import { type Aliases, aliasRecords, unaliased } from '../../registry/records/routing/service-alias.ts';
 import { policyRecords } from '../../registry/records/routing/service-policy.ts';
 import { rulesRecords } from '../../registry/records/routing/service-rules.ts';
 import { storeOf } from '../cluster-call.ts';
@@ -49,9 +51,22 @@ export async function readRoutingRows(
   } catch (error) {
     if (!isDenied((error as Error).cause)) throw error;
     onPart?.();
-    const intentions = readRowsIfAllowed(session, intentionRecords.prefix, revision);
-    return (await Promise.all([readPart(policyRecords.prefix), readPart(rulesRecords.prefix), intentions])).flat();
+    // The roles that earlier releases have granted lack these.
+    const later = [intentionRecords, aliasRecords].map(({ prefix }) => readRowsIfAllowed(session, prefix, revision));
+    return (await Promise.all([readPart(policyRecords.prefix), readPart(rulesRecords.prefix), ...later])).flat();
   }
+}
+
+/** None if the user may not read them. */
+export async function readAliases(session: Session): Promise<Aliases> {
+  return routingOf(await readRowsIfAllowed(session, aliasRecords.prefix)).table.aliases;
+}
+
+/** The service that a name leads to. It says on stderr if that is another one. */
+export async function followAlias(session: Session, name: string): Promise<string> {
+  const service = unaliased(await readAliases(session), name);
+  if (service !== name) session.out.complain(printableLine(`${name} is an alias of ${service}`));
+  return service;
 }
 
 export function routingOf(rows: readonly KeyValue[]): Routing {

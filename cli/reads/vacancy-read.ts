@@ -11,6 +11,7 @@ import {
 import { listIfAllowed, storeOf } from '../cluster-call.ts';
 import { ifAllowed } from '../exit-error.ts';
 import type { Session } from '../session.ts';
+import { readAliases } from './routing-read.ts';
 
 /** By label. The caller knows which of these services have an instance now. */
 export interface Vacancies {
@@ -29,5 +30,5 @@ export async function readVacancies(session: Session, entries: readonly JournalE
     if (event === 'registered' && revision > (retired.get(label) ?? 0)) retired.delete(label);
   }
   for (const { name, record } of await listIfAllowed(session, emptyServiceRecords)) vacancies.set(name, record);
-  return { vacancies, retired: new Set(retired.keys()) };
+  return { vacancies, retired: new Set([...retired.keys(), ...(await readAliases(session)).keys()]) };
 }

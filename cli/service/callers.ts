@@ -11,6 +11,7 @@ import { listed } from '../format/columns.ts';
 import { ageText, timeText } from '../format/wall-time.ts';
 import { readAllLayouts } from '../reads/all-layouts.ts';
 import { similarServices } from '../reads/known-names.ts';
+import { readAliases } from '../reads/routing-read.ts';
 import { type RemoteUsage, readRemoteUsage, readUsage } from '../reads/usage-read.ts';
 import { serviceNameOf, usageError } from '../service-arguments.ts';
 import { printService, type ServiceOutput } from '../service-output.ts';
@@ -42,14 +43,18 @@ export const serviceCallers = defineVerb({
     const usage = await readUsage(session);
     const { remotes, unread } = values.missing ? noRemotes : await readRemoteUsage(session, usage);
     const instances = (await readAllLayouts(session)).instances.map(({ instance }) => instance);
-    const index = new UsageIndex({ usage, remotes, instances });
-    const isRegistered = instances.some((each) => labelOfService(each.service) === labelOfService(service ?? ''));
+    const aliases = await readAliases(session);
+    const index = new UsageIndex({ usage, remotes, instances, aliases });
+    const aliasOf = aliases.get(labelOfService(service ?? ''));
+    const isRegistered = instances.some(
+      (each) => labelOfService(each.service) === labelOfService(aliasOf ?? service ?? ''),
+    );
     if (service !== undefined && !isRegistered && index.callers(service).length === 0) {
       const hint = await similarServices(session, service);
       throw new ExitError(exitCodes.error, `service "${service}" does not exist, and no host asks for it${hint}`);
     }
     let answer = missingNames(index, nowMs);
-    if (service !== undefined) answer = callersOf(index, { service, isRegistered, nowMs });
+    if (service !== undefined) answer = callersOf(index, { service, aliasOf, isRegistered, nowMs });
     if (sinceMs !== undefined) answer = unusedServices(index, { sinceMs, nowMs });
     print(session, answer, { index, coverage: index.coverage(sinceMs), unread, sinceMs, nowMs });
     return 0;
@@ -72,17 +77,19 @@ interface Limits extends Pick<RemoteUsage, 'unread'> {
   readonly nowMs: number;
 }
 
-function callersOf(
-  index: UsageIndex,
-  {
-    isRegistered,
-    nowMs,
-    service,
-  }: { readonly service: string; readonly isRegistered: boolean; readonly nowMs: number },
-): Answer {
+interface CallersQuestion {
+  readonly service: string;
+  /** Set if `service` is an alias. */
+  readonly aliasOf: string | undefined;
+  readonly isRegistered: boolean;
+  readonly nowMs: number;
+}
+
+function callersOf(index: UsageIndex, { aliasOf, isRegistered, nowMs, service }: CallersQuestion): Answer {
   const callers = index.callers(service);
+  const showsNames = callers.some(({ alias }) => alias !== undefined);
   return {
-    header: ['HOST', 'HOST RUNS', 'CALLER', 'HOW', 'TAGS', 'DATACENTER', 'LAST'],
+    header: ['HOST', 'HOST RUNS', 'CALLER', 'HOW', 'TAGS', 'DATACENTER', 'LAST', ...(showsNames ? ['ASKS FOR'] : [])],
     rows: callers.map((each) => [
       each.hostDatacenter === undefined ? each.host : `${each.host} (${each.hostDatacenter})`,
       cell(each.hostServices),
@@ -91,10 +98,14 @@ function callersOf(
       cell(each.tags.map((tag) => tag || 'any')),
       each.datacenter,
       lastText(each, nowMs),
+      ...(showsNames ? [each.alias ?? service] : []),
     ]),
-    json: { service, isRegistered, callers },
+    json: { service, aliasOf, isRegistered, callers },
     none: `No host is known to use ${service}.`,
-    notes: isRegistered ? [] : [`${service} is not registered in this datacenter.`],
+    notes: [
+      ...(aliasOf === undefined ? [] : [`${service} is an alias of ${aliasOf}.`]),
+      ...(isRegistered ? [] : [`${aliasOf ?? service} is not registered in this datacenter.`]),
+    ],
   };
 }
 

@@ -17,6 +17,7 @@ import { registryPrefix } from '../../registry/records/keeper/keeper-keys.ts';
 import { registryRange } from '../../registry/records/layouts/key-layout.ts';
 import { nodeRecords } from '../../registry/records/nodes/node.ts';
 import { routingPrefix } from '../../registry/records/routing/routing-keys.ts';
+import { aliasRecords } from '../../registry/records/routing/service-alias.ts';
 import { rulesRecords } from '../../registry/records/routing/service-rules.ts';
 import { askCluster } from '../cluster-call.ts';
 import { orExit } from '../exit-error.ts';
@@ -44,7 +45,8 @@ export async function followChanges(
   };
   const mayReadAll = await mayRead(routingPrefix());
   const ranges = mayReadAll ? [registryRange()] : [...viewersRanges];
-  if (!mayReadAll && (await mayRead(intentionRecords.prefix))) ranges.push(intentionRecords.range);
+  for (const { prefix, range } of mayReadAll ? [] : [intentionRecords, aliasRecords])
+    if (await mayRead(prefix)) ranges.push(range);
   let watchers: readonly Watcher[] = [];
   const close = (): void => {
     for (const watcher of watchers) watcher.close();

@@ -7,6 +7,7 @@ import { type Known, obstacleText, type Query, type Unavailable } from '../../re
 import { atPortNamed, byTag } from '../../registry/resolve/selector.ts';
 import { ExitError, exitCodes, RemoteError } from '../exit-error.ts';
 import { serviceHint } from '../reads/known-names.ts';
+import { followAlias } from '../reads/routing-read.ts';
 import { serviceNameOf } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { withResolver } from '../sites/command-resolver.ts';
@@ -23,7 +24,7 @@ export const serviceResolve = defineVerb({
     datacenter: textFlag('', 'NAME', 'the available instances of this datacenter, whatever zones and failover say'),
   },
   async run({ args, values, session }) {
-    const service = serviceNameOf(args, 'service resolve');
+    const service = await followAlias(session, serviceNameOf(args, 'service resolve'));
     const datacenter = values.datacenter.toLowerCase() || undefined;
     const selector = atPortNamed(byTag(values.tag), values.port);
     const resolution = await resolve(session, { service, datacenter, selector });

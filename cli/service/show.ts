@@ -9,6 +9,7 @@ import { hex16 } from '../format/go-number.ts';
 import { timeText } from '../format/wall-time.ts';
 import { readAllLayouts } from '../reads/all-layouts.ts';
 import { serviceHint } from '../reads/known-names.ts';
+import { followAlias } from '../reads/routing-read.ts';
 import { troubleText } from '../reads/trouble-text.ts';
 import { readTroubles } from '../reads/usage-read.ts';
 import { serviceNameOf } from '../service-arguments.ts';
@@ -28,7 +29,7 @@ export const serviceShow = defineVerb({
   summary: 'shows the instances of a service, including unreadable ones',
   options: noOptions,
   async run({ args, session }) {
-    const service = serviceNameOf(args, 'service show');
+    const service = await followAlias(session, serviceNameOf(args, 'service show'));
     const { instances, unreadable } = await readAllLayouts(session, service);
     if (instances.length === 0 && unreadable.length === 0) {
       throw new ExitError(

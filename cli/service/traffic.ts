@@ -15,7 +15,7 @@ import { ExitError, exitCodes } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
 import { readAnySpelling } from '../reads/all-layouts.ts';
 import { similarServices } from '../reads/known-names.ts';
-import { readRoutingIfAllowed } from '../reads/routing-read.ts';
+import { followAlias, readRoutingIfAllowed } from '../reads/routing-read.ts';
 import { readUsage } from '../reads/usage-read.ts';
 import { serviceNameOf } from '../service-arguments.ts';
 import { printService, type ServiceOutput } from '../service-output.ts';
@@ -39,7 +39,7 @@ export const serviceTraffic = defineVerb({
     }),
   },
   async run({ args, values, session }) {
-    const service = serviceNameOf(args, 'service traffic');
+    const service = await followAlias(session, serviceNameOf(args, 'service traffic'));
     const { client, clock, random } = session;
     const label = labelOfService(service);
     const hosts = proxyingHosts(await readUsage(session)).get(label)?.size ?? 0;

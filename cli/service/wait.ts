@@ -10,6 +10,7 @@ import { ExitError, exitCodes } from '../exit-error.ts';
 import { readShutOutHosts, type ShutOutHosts, shutOutText } from '../reads/admission-read.ts';
 import { readAllLayouts } from '../reads/all-layouts.ts';
 import { serviceHint } from '../reads/known-names.ts';
+import { followAlias } from '../reads/routing-read.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, durationFlag, textFlag } from '../verb.ts';
@@ -31,10 +32,12 @@ export const serviceWait = defineVerb({
     timeout: durationFlag('1m', 'how long to wait', { minMs: 0, maxMs: 86_400_000 }),
   },
   async run({ args, values: { count, tag, timeout }, session }) {
-    const [service, id, ...more] = args;
-    if (!service || id === '' || more.length > 0) {
+    const [name, id, ...more] = args;
+    if (!name || id === '' || more.length > 0) {
       throw usageError('service wait needs the name of a service, and optionally the id of an instance');
     }
+    // An unreachable cluster is a reason to wait, and no error yet.
+    const service = await followAlias(session, name).catch(() => name);
     const isWanted = (instance: Instance): boolean =>
       (id === undefined || id === instance.id || id === instance.slot) && (tag === '' || instance.tags.includes(tag));
     const { answered, instances, shutOut } = await awaited(session, { service, isWanted, count, timeoutMs: timeout });

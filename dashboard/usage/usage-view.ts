@@ -45,7 +45,7 @@ export class UsageView {
 
   /** The catalog may change between two steps. */
   static *build(usage: ClusterUsage, catalog: Catalog, guards?: GuardRecords): Steps<UsageView> {
-    const index = new UsageIndex({ usage, instances: [] });
+    const index = new UsageIndex({ usage, instances: [], aliases: catalog.routing.aliases });
     const services = new Map<string, string>();
     for (const entry of [...catalog.services()]) {
       yield;

@@ -24,7 +24,10 @@ export function standingOf({ home, resolver }: Pick<HostRegistry, 'home' | 'reso
     return mayExist === undefined ? 'unread' : mayExist ? found : 'departed';
   };
   if (!name.isQuery) {
-    const [label, selector] = [labelOfService(service), id === undefined ? byTag(tag) : byId(dnsLabel(id))];
+    const [label, selector] = [
+      labelOfService(resolver.serviceOf(service)),
+      id === undefined ? byTag(tag) : byId(dnsLabel(id)),
+    ];
     const failsOver =
       (name.datacenter ?? id) === undefined && Boolean(catalog.routing.policyOf(label)?.failover?.length);
     return ofInstances(label, atPortNamed(selector, portName), failsOver, 'exists');
@@ -33,5 +36,10 @@ export function standingOf({ home, resolver }: Pick<HostRegistry, 'home' | 'reso
   if (execution === undefined) return 'departed';
   const { query, question, targets } = execution;
   if (!isTemplate(query)) return 'exists';
-  return ofInstances(labelOfService(question.service), question.selector, targets.length > 0, 'matched');
+  return ofInstances(
+    labelOfService(resolver.serviceOf(question.service)),
+    question.selector,
+    targets.length > 0,
+    'matched',
+  );
 }

@@ -22,8 +22,10 @@ const labels = new WeakMap<Destination, string>();
 export function labelOf(resolver: Resolver, destination: Destination): string {
   if (destination.isQuery) {
     const { query } = locate(resolver, destination, false);
-    return query === undefined ? '' : labelOfService(query.service);
+    return query === undefined ? '' : labelOfService(resolver.serviceOf(query.service));
   }
+  const service = resolver.serviceOf(destination.service);
+  if (service !== destination.service) return labelOfService(service);
   if (!labels.has(destination)) labels.set(destination, labelOfService(destination.service));
   return labels.get(destination)!;
 }

@@ -184,7 +184,7 @@ export class Catalog implements Versioned {
       // Marks come first, or a drained instance would be returned between two steps.
       for (const target of this.drains.replace(marks)) this.#entries.amendAgain(target, revision);
       this.routing.retain(present);
-      this.#followIntentions(revision);
+      this.#followRouting(revision);
       this.failed.retain(present, revision);
     }
     const rest = silent?.contents(keepers, present, revision) ?? [];
@@ -293,7 +293,7 @@ export class Catalog implements Versioned {
     const stored = this.routing.owns(kv.key) ? this.routing.put(kv) : (this.#prepared.get(kv) ?? read(layout, kv));
     const reading = this.#withHold(key, this.#translate(stored));
     this.#entries.put({ layout, key, reading, revisions: kv, ...(readAt !== undefined && { readAt }) });
-    this.#followIntentions(readAt ?? kv.modRevision);
+    this.#followRouting(readAt ?? kv.modRevision);
   }
 
   #withHold(key: string, reading: Reading): Reading {
@@ -308,14 +308,17 @@ export class Catalog implements Versioned {
     if (this.routing.owns(octets)) this.routing.delete(octets.toString());
     this.#ownChecks.forget(key);
     this.#entries.delete(key, modRevision);
-    this.#followIntentions(modRevision);
+    this.#followRouting(modRevision);
   }
 
-  #followIntentions(revision: number): void {
-    const { switched } = this.routing.intentions;
-    if (switched.size === 0) return;
-    for (const label of switched) this.#entries.amendAgain({ label }, revision);
-    switched.clear();
+  #followRouting(revision: number): void {
+    const { changedAliases, intentions } = this.routing;
+    if (intentions.switched.size + changedAliases.size === 0) return;
+    for (const label of intentions.switched) this.#entries.amendAgain({ label }, revision);
+    // Clients that wait for a change of this name get another service now.
+    for (const label of changedAliases) this.#entries.touchService(label, revision);
+    intentions.switched.clear();
+    changedAliases.clear();
   }
 
   /** All entries of the layout have been replaced. */

@@ -1,14 +1,15 @@
-// The other datacenters, the policies, rules and intentions of services and the prepared queries, as the
+// The other datacenters, the policies, rules, aliases and intentions of services and the prepared queries, as the
 // catalog has read them. Pure.
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { intentionRecords } from '../records/intentions/intention.ts';
 import { IntentionTable } from '../records/intentions/intention-table.ts';
 import { hasPrefix, type Reading } from '../records/layouts/key-layout.ts';
-import { quoted } from '../records/names/dns-label.ts';
+import { labelOfService, quoted } from '../records/names/dns-label.ts';
 import { type DatacenterRecord, datacenterRecords } from '../records/routing/datacenter-record.ts';
 import { queryRecords } from '../records/routing/prepared-query.ts';
 import { everyService, policyName, routingPrefix } from '../records/routing/routing-keys.ts';
+import { type Aliases, aliasRecords } from '../records/routing/service-alias.ts';
 import { policyRecords, type ServicePolicy } from '../records/routing/service-policy.ts';
 import { rulesRecords } from '../records/routing/service-rules.ts';
 import { QueryTable } from './query-table.ts';
@@ -32,9 +33,12 @@ export class RoutingTable {
   readonly queries: QueryTable;
   readonly rules = new RulesTable();
   readonly intentions = new IntentionTable();
+  /** The labels of the aliases that have come, gone or changed. The catalog empties it. */
+  readonly changedAliases = new Set<string>();
   readonly #prefix: string;
   readonly #octets: Buffer;
   readonly #rows = new Map<string, Row>();
+  readonly #aliases = new Map<string, string>();
   readonly #datacenters = new Map<string, DatacenterRecord>();
   /** Undefined for one that is unreadable. */
   readonly #policies = new Map<string, ServicePolicy | undefined>();
@@ -48,6 +52,10 @@ export class RoutingTable {
 
   get datacenters(): ReadonlyMap<string, DatacenterRecord> {
     return this.#datacenters;
+  }
+
+  get aliases(): Aliases {
+    return this.#aliases;
   }
 
   /** By `policyName`; undefined for one that is unreadable. */
@@ -132,6 +140,8 @@ export class RoutingTable {
     if (guarded !== undefined) return this.intentions.put(guarded, value, revision);
     const ruled = this.#rulesName(key);
     if (ruled !== undefined) return this.rules.put(ruled, value);
+    const alias = this.#aliasName(key);
+    if (alias !== undefined) return this.#readAlias(alias, value);
     const datacenter = below(datacenterRecords.under(this.#prefix).prefix, key);
     if (datacenter !== undefined) {
       const parsed = datacenterRecords.read(value, datacenter);
@@ -146,6 +156,19 @@ export class RoutingTable {
     return 'problem' in parsed ? `${parsed.problem}; the policy is not applied` : undefined;
   }
 
+  #readAlias(name: string, value: string): string | undefined {
+    if (name !== labelOfService(name)) return `the key of this alias must end with ${quoted(labelOfService(name))}`;
+    const parsed = aliasRecords.read(value);
+    if ('problem' in parsed) return `${parsed.problem}; the alias is not applied`;
+    this.#aliases.set(name, parsed.value.service);
+    this.changedAliases.add(name);
+    return undefined;
+  }
+
+  #aliasName(key: string): string | undefined {
+    return below(aliasRecords.under(this.#prefix).prefix, key);
+  }
+
   #rulesName(key: string): string | undefined {
     return below(rulesRecords.under(this.#prefix).prefix, key);
   }
@@ -156,6 +179,8 @@ export class RoutingTable {
 
   #forget(key: string): void {
     if (key.startsWith(this.queries.prefix)) this.queries.delete(key);
+    const alias = this.#aliasName(key) ?? '';
+    if (this.#aliases.delete(alias)) this.changedAliases.add(alias);
     this.#datacenters.delete(below(datacenterRecords.under(this.#prefix).prefix, key) ?? '');
     this.#policies.delete(below(policyRecords.under(this.#prefix).prefix, key) ?? '');
   }

@@ -1,4 +1,4 @@
-// The entry for a change of a service's traffic rules or intention. It compares the stored values, so
+// The entry for a change of a service's traffic rules or intention, or of an alias. It compares the stored values, so
 // it is also right for a change that was made with `put` or by a restore. Pure.
 
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
@@ -6,12 +6,14 @@ import { intentionRecords } from '../records/intentions/intention.ts';
 import { intentionChangeText } from '../records/intentions/intention-change.ts';
 import type { ChangeNote } from '../records/journal/change-note.ts';
 import type { JournalEntry } from '../records/journal/journal-entry.ts';
+import { aliasChangeText, aliasRecords } from '../records/routing/service-alias.ts';
 import { noRules, rulesChangeText, rulesRecords } from '../records/routing/service-rules.ts';
 
 type RulesFacts = Pick<JournalEntry, 'actor' | 'cause' | 'event' | 'kind' | 'name' | 'service'>;
 
 const subjects = [
   { kind: rulesRecords, event: 'rules-changed', textOf: rulesText },
+  { kind: aliasRecords, event: 'alias-changed', textOf: aliasText },
   { kind: intentionRecords, event: 'intention-changed', textOf: intentionText },
 ] as const;
 
@@ -27,6 +29,13 @@ export function rulesFacts(
   if (change === '' || name === '') return undefined;
   const cause = note?.why ? `${change}; ${note.why}` : change;
   return { kind: 'rules', event: subject.event, service: name, name, cause, actor: note?.by ?? '' };
+}
+
+function aliasText({ kv, prevKv, type }: Event): string {
+  const [before, after] = [prevKv, type === EventEventType.PUT ? kv : undefined].map((it) =>
+    aliasRecords.parse(it?.value),
+  );
+  return aliasChangeText(before, after);
 }
 
 function intentionText({ kv, prevKv, type }: Event): string {

@@ -42,9 +42,11 @@ export function executionOf(
   const stored = catalog.routing.queries.find(name);
   const filled = stored && orProblem(() => filledIn(stored, name));
   if (stored === undefined || filled === undefined || 'problem' in filled) return undefined;
-  const [service, selector] = [catalogName(filled.value), selectorOf(filled.value)];
+  const service = catalogName(filled.value);
+  const target = resolver.serviceOf(service);
+  const selector = selectorOf(target === service ? filled.value : { ...filled.value, Service: target });
   const others = [resolver.home.datacenter, ...resolver.others].filter((each) => each !== datacenter);
-  const nearest = catalog.routing.policyOf(labelOfService(service))?.failover ?? [];
+  const nearest = catalog.routing.policyOf(labelOfService(target))?.failover ?? [];
   const targets = targetsOf(filled.value, new Set([...nearest.filter((each) => others.includes(each)), ...others]));
   const { Near } = filled.value;
   const execution = {

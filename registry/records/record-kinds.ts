@@ -29,6 +29,7 @@ import * as readerRecord from './reports/reader-record.ts';
 import * as usageRecord from './reports/usage-record.ts';
 import * as datacenterRecord from './routing/datacenter-record.ts';
 import * as preparedQuery from './routing/prepared-query.ts';
+import * as serviceAlias from './routing/service-alias.ts';
 import * as servicePolicy from './routing/service-policy.ts';
 import * as serviceRules from './routing/service-rules.ts';
 import * as sync from './sync/sync-records.ts';
@@ -59,6 +60,7 @@ const modules: readonly object[] = [
   emptyServices,
   datacenterRecord,
   preparedQuery,
+  serviceAlias,
   servicePolicy,
   serviceRules,
   sync,

@@ -8,7 +8,7 @@ import type { Choice, SelectedTier } from './choice.ts';
 import type { Selector } from './selector.ts';
 
 export interface Query {
-  /** In any spelling that leads to its DNS label. */
+  /** In any spelling that leads to its DNS label, or to that of an alias. */
   readonly service: string;
   /** Default: all instances. */
   readonly selector?: Selector | undefined;

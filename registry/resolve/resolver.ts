@@ -10,6 +10,7 @@ import type { Versioned } from '../catalog/selection.ts';
 import type { Need, Source, Topic } from '../catalog/source.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
 import type { Home } from '../records/routing/nearest-tier.ts';
+import { unaliased } from '../records/routing/service-alias.ts';
 import { policyDefaults } from '../records/routing/service-policy.ts';
 import { Choice, stateOf, type TierSource } from './choice.ts';
 import type { Placement } from './placement.ts';
@@ -103,11 +104,16 @@ export class Resolver implements Versioned {
     return name !== this.home.datacenter && this.#own.catalog.routing.datacenters.has(name);
   }
 
+  /** The service that a name leads to. The aliases of our own cluster apply in all datacenters. */
+  serviceOf(name: string): string {
+    return unaliased(this.#own.catalog.routing.aliases, name);
+  }
+
   /** Without `mayWait`, the answer is never pending. */
   resolve(query: Query, mayWait: false): Known | Unavailable;
   resolve(query: Query, mayWait?: boolean): Resolution;
   resolve(query: Query, mayWait = true): Resolution {
-    const { service, selector = wholeService } = query;
+    const [service, { selector = wholeService }] = [this.serviceOf(query.service), query];
     const label = labelOfService(service);
     const datacenter = this.#pinnedTo(query);
     if (datacenter !== undefined && query.failover !== undefined) {
@@ -149,10 +155,19 @@ export class Resolver implements Versioned {
    * cluster. The revisions of several clusters have no order, so otherwise it is this process's own.
    */
   indexOf(query: Query): number {
-    const label = labelOfService(query.service);
     const datacenter = this.#pinnedTo(query);
-    if (datacenter !== undefined) return this.#sourceOf(datacenter)?.catalog.serviceRevision(label) ?? 0;
-    return this.#placements.of(query.service, label, true)?.version ?? this.#placements.absentVersion;
+    const indexOf = (service: string): number => {
+      const label = labelOfService(service);
+      if (datacenter !== undefined) return this.#sourceOf(datacenter)?.catalog.serviceRevision(label) ?? 0;
+      return this.#placements.of(service, label, true)?.version ?? this.#placements.absentVersion;
+    };
+    return Math.max(...this.namesOf(query).map(indexOf));
+  }
+
+  /** The names whose changes concern a question: its own, and for an alias also that of the service. */
+  namesOf({ service }: Query): readonly string[] {
+    const target = this.serviceOf(service);
+    return target === service ? [service] : [service, target];
   }
 
   /**
@@ -160,9 +175,22 @@ export class Resolver implements Versioned {
    * may have grown, until the result is called. Throws a `SubscriberLimitError`.
    */
   subscribe(query: Query, listener: () => void): () => void {
-    const datacenter = this.#pinnedTo(query);
-    if (datacenter === undefined) return this.#placements.subscribe(query.service, listener);
-    const watch: Watch = { service: query.service, datacenter, listener, source: undefined, ends: [] };
+    const ends: (() => void)[] = [];
+    const endAll = (): void => {
+      for (const end of ends.splice(0)) end();
+    };
+    try {
+      for (const service of this.namesOf(query)) ends.push(this.#subscribe(service, this.#pinnedTo(query), listener));
+    } catch (error) {
+      endAll();
+      throw error;
+    }
+    return endAll;
+  }
+
+  #subscribe(service: string, datacenter: string | undefined, listener: () => void): () => void {
+    if (datacenter === undefined) return this.#placements.subscribe(service, listener);
+    const watch: Watch = { service, datacenter, listener, source: undefined, ends: [] };
     this.#attach(watch, this.#sourceOf(datacenter));
     this.#watches.add(watch);
     return () => {

@@ -2,6 +2,7 @@
 // nobody asks for. Whether a name exists is decided here, by the registry of now. Pure.
 
 import { editDistance, nearestNames } from '../../common/config/nearest.ts';
+import { cached } from '../../common/runtime/cached.ts';
 import type { Instance } from '../records/instances/instance.ts';
 import { usageAgeMaxMs } from '../records/lifetimes.ts';
 import { labelOfService, namesBelow } from '../records/names/dns-label.ts';
@@ -13,6 +14,7 @@ import {
   type Use,
   wrongTag,
 } from '../records/reports/usage-record.ts';
+import type { Aliases } from '../records/routing/service-alias.ts';
 import type { ClusterUsage, HostReport } from './cluster-usage.ts';
 
 /** When something was last asked for. */
@@ -28,6 +30,8 @@ export interface Recency {
 }
 
 export interface Caller extends Recency {
+  /** The alias by which it asks for the service. */
+  readonly alias?: string | undefined;
   readonly host: string;
   /** Only for a host of another datacenter. */
   readonly hostDatacenter?: string | undefined;
@@ -83,6 +87,8 @@ export interface UsageFacts {
   readonly usage: ClusterUsage;
   /** All that are registered in our datacenter. */
   readonly instances: Iterable<Pick<Instance, 'service' | 'node' | 'tags'>>;
+  /** A name that has become an alias is not missing. */
+  readonly aliases?: Aliases;
   /** The reports in other datacenters, by their names. */
   readonly remotes?: ReadonlyMap<string, ClusterUsage> | undefined;
 }
@@ -114,6 +120,8 @@ export class UsageIndex {
   readonly #servicesByNode = new Map<string, Set<string>>();
   /** By the label of the service. */
   readonly #sightings = new Map<string, Sighting[]>();
+  /** Some of the same, by the label of the alias that was asked for. */
+  readonly #byAlias = new Map<string, Sighting[]>();
 
   constructor(facts: UsageFacts) {
     this.#facts = facts;
@@ -135,8 +143,9 @@ export class UsageIndex {
   /** Ordered by host. */
   callers(service: string): Caller[] {
     const keyOf = ({ record, remote = '', use }: Sighting): string =>
-      [remote, record.node, use.caller?.service, use.caller?.evidence, use.how, use.datacenter].join('\n');
-    return groups(this.#sightings.get(labelOfService(service)) ?? [], keyOf).map((all) => {
+      [remote, record.node, use.caller?.service, use.caller?.evidence, use.how, use.datacenter, use.alias].join('\n');
+    const label = labelOfService(service);
+    return groups([...(this.#sightings.get(label) ?? []), ...(this.#byAlias.get(label) ?? [])], keyOf).map((all) => {
       const [{ record, remote, use }] = all;
       return {
         host: record.node,
@@ -144,6 +153,7 @@ export class UsageIndex {
         hostServices: remote === undefined ? this.servicesOn(record.node) : [],
         caller: use.caller,
         how: use.how,
+        alias: use.alias,
         tags: distinct(all.flatMap(({ use: { tag = '' } }) => (tag === wrongTag ? [] : tag))),
         datacenter: use.datacenter ?? record.datacenter,
         ...latest(all),
@@ -233,16 +243,16 @@ export class UsageIndex {
   #addUses({ nowMs, records }: ClusterUsage, remote: string | undefined, counts: (use: Use) => boolean): void {
     for (const record of records) {
       for (const use of [...record.uses, ...record.missing].filter(counts)) {
-        const sightings = this.#sightings.get(use.name) ?? [];
-        this.#sightings.set(use.name, sightings);
-        sightings.push(sightingOf(use, record, remote, nowMs));
+        const sighting = sightingOf(use, record, remote, nowMs);
+        cached(this.#sightings, use.name, () => []).push(sighting);
+        if (use.alias !== undefined) cached(this.#byAlias, use.alias, () => []).push(sighting);
       }
     }
   }
 
   /** For other datacenters, only the host knows. A name that once existed counts while it is in use. */
   #isMissing({ isInUse, record, remote, use }: Sighting): boolean {
-    if (remote !== undefined) return false;
+    if (remote !== undefined || this.#facts.aliases?.has(use.name)) return false;
     const wasMissing = record.missing.includes(use);
     if (use.datacenter !== undefined || use.fallbacks !== undefined) return wasMissing && !this.#exists(use);
     return (wasMissing || isInUse) && !this.#exists(wasMissing ? use : { name: use.name });

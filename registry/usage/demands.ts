@@ -29,8 +29,11 @@ export interface Demands {
 export function demandsOf({ caller, how, query, resolution: { kind, tiers }, tag }: Asked, home: string): Demands {
   const asked = query.datacenter ?? home;
   const fallbacks = [...new Set(tiers.map(({ datacenter }) => datacenter))].filter((name) => name !== asked).sort();
+  const label = labelOfService(query.service);
+  const name = tiers[0]?.label ?? label;
   const demand = {
-    name: labelOfService(query.service),
+    name,
+    ...(name !== label && { alias: label }),
     how,
     tag: tag?.slice(0, charsMax).toLowerCase() || undefined,
     datacenter: asked === home ? undefined : asked,
@@ -38,7 +41,7 @@ export function demandsOf({ caller, how, query, resolution: { kind, tiers }, tag
     caller,
   };
   // In DNS, `a.b` and `a-b` are one service. The API tells them apart.
-  const spelling = how === 'api' ? query.service.toLowerCase() : undefined;
+  const spelling = how === 'api' && name === label ? query.service.toLowerCase() : undefined;
   const isKnown = kind !== 'unavailable';
   if (!tiers.some(({ whole }) => hasName(whole, spelling))) {
     return isKnown ? { missing: { ...demand, spelling: spelling?.slice(0, charsMax) } } : {};

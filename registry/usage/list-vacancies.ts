@@ -18,6 +18,7 @@ import {
   type Retirement,
   retirementRecords,
 } from '../records/reports/empty-services.ts';
+import { aliasRecords, type ServiceAlias } from '../records/routing/service-alias.ts';
 import { VacancyCallers } from './vacancy-callers.ts';
 import type { Alarms } from './vacancy-entries.ts';
 import { hostsText } from './vacant-services.ts';
@@ -51,6 +52,8 @@ export class ListVacancies implements Duty {
   readonly #listener: VacancyListener;
   readonly #task: Task;
   readonly #retired: FollowedKeys<Retirement>;
+  /** A name that has become an alias counts as retired. */
+  readonly #aliases: FollowedKeys<ServiceAlias>;
   readonly #callers: VacancyCallers;
   /** The directory of names, and the revision at which it was read. */
   #present = new Map<string, Set<string>>();
@@ -80,6 +83,9 @@ export class ListVacancies implements Duty {
     const retry = { minMs: 500, maxMs: 60_000 };
     this.#task = new Task(context, { name: this.name, retry, isPatient: true, run: () => this.#run() });
     this.#callers = new VacancyCallers(context, onChange);
+    this.#aliases = aliasRecords
+      .under(context.prefix)
+      .follow({ ...context, silenceMs, deniedPauseMs: silenceMs, onChange });
     this.#retired = retirementRecords
       .under(context.prefix)
       .follow({ ...context, silenceMs, deniedPauseMs: silenceMs, onChange }, ({ modRevision, record }) => ({
@@ -95,6 +101,7 @@ export class ListVacancies implements Duty {
   close(): void {
     void this.#task.stop();
     this.#retired.close();
+    this.#aliases.close();
     this.#callers.close();
     this.#listener.onVacant?.([]);
   }
@@ -176,7 +183,7 @@ export class ListVacancies implements Duty {
     const listed = await this.#write(wanted);
     for (const [label] of left) this.#left.delete(label);
     if (this.#retired.revision === 0 || this.#task.isStopped) return undefined;
-    const retired = await this.#endRetirements(listed);
+    const retired = new Set([...(await this.#endRetirements(listed)), ...this.#aliases.values.keys()]);
     if (this.#task.isStopped) return undefined;
     const isExempt = (label: string): boolean => this.#present.has(label) || retired.has(label);
     const isSearch = clock.monotonicMs() >= this.#searchMs;
@@ -192,6 +199,7 @@ export class ListVacancies implements Duty {
       on: new Map(on.map(([label, { name }]) => [label, { name, hosts: hostsOf(label) }])),
       reasonOf: (label) => {
         if (this.#present.has(label)) return 'it has an instance again';
+        if (this.#aliases.values.has(label)) return 'it is an alias now';
         return retired.has(label) ? 'it was retired' : 'no host asks for it any more';
       },
       atMs: clock.wallMs(),

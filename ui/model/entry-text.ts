@@ -43,6 +43,7 @@ export function entryWord(entry: JournalEntry): string {
   if (event === 'errors-ended') return 'errors ended';
   if (event === 'rules-changed') return 'rules';
   if (event === 'tags-changed') return 'tags';
+  if (event === 'alias-changed') return 'alias';
   if (event === 'intention-changed') return 'intention';
   if (entry.kind === 'service') return event === 'no-instance' ? 'no instance' : 'alarm ended';
   if (event !== 'status') return event;

@@ -26,7 +26,7 @@ import { reasonIn, type Wording } from '../names/wording.ts';
  * `no-instance-ended`: a service began and ceased to have callers but no instance. `rules-changed`: the
  * traffic rules of a service, or of `*`, have changed; the cause says how. `intention-changed`: the same for
  * its intention, also with the kind `rules`. `drain-ended`: a node is no longer drained. `tags-changed`: a check has
- * given the instance a tag, or taken it away.
+ * given the instance a tag, or taken it away. `alias-changed`, with the kind `rules`: a name leads to another service.
  */
 export const journalEvents = [
   'registered',
@@ -45,6 +45,7 @@ export const journalEvents = [
   'intention-changed',
   'drain-ended',
   'tags-changed',
+  'alias-changed',
 ] as const;
 export type JournalEvent = (typeof journalEvents)[number];
 

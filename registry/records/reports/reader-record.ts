@@ -66,6 +66,8 @@ export const readerRecords = declareRecord({
     isAdding: field.optionalFlag,
     /** It obeys traffic rules, which readers up to version 0.4.0 ignore. */
     knowsRules: field.optionalFlag,
+    /** It obeys aliases, which readers up to version 0.6.0 ignore. */
+    knowsAliases: field.optionalFlag,
     /** It keeps no copy of the registry or of the ACLs on disk. */
     lacksDataDir: field.optionalFlag,
     /** The ACLs do not have the token with which it answers DNS. */

@@ -22,6 +22,8 @@ export const wrongTag = '?';
 const use = v.object({
   /** The label of the service. For a reader of everything, the name of its program. */
   name: field.name,
+  /** The label of the alias by which the client has asked for it. */
+  alias: field.optionalText,
   /** For a missing name: as the client of the API wrote it, in lower case. */
   spelling: field.optionalText,
   how: v.picklist(['dns', 'api', 'proxy']),
@@ -75,6 +77,7 @@ export type UsageRecord = RecordOf<typeof usageRecords>;
 
 /** Equal for equal demands. */
 export function demandKey({
+  alias = '',
   caller,
   datacenter = '',
   fallbacks = [],
@@ -83,7 +86,7 @@ export function demandKey({
   spelling = name,
   tag = '',
 }: Demand): string {
-  return `${spelling}\n${how}\n${datacenter}\n${fallbacks}\n${caller?.service}\n${caller?.evidence}\n${tag}`;
+  return `${spelling}\n${how}\n${datacenter}\n${fallbacks}\n${caller?.service}\n${caller?.evidence}\n${alias}\n${tag}`;
 }
 
 /** The latest time at which the process can have run, if it no longer renews its record. */
