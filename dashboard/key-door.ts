@@ -9,11 +9,11 @@ import type { Handler, Routes } from '../common/port/routes/routes.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { isApiError } from '../common/wire/api/errors.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
+import type { KeyRights } from '../registry/kv/key-access.ts';
 import { defaultPrefix } from '../registry/records/declaration.ts';
 import { entryName, scopeOf } from '../registry/records/key-owner.ts';
 import { kvRecords } from '../registry/records/kv/kv-records.ts';
 import type { PageCaller } from './dashboard.ts';
-import type { KeyRights } from './keys/key-access.ts';
 import { toChangeKey, toSeeAnyBelow, toSeeKey } from './page-needs.ts';
 
 export interface HostKeys {

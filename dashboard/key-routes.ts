@@ -9,15 +9,15 @@ import { ApiError, Status } from '../common/wire/api/status.ts';
 import { get } from '../common/wire/api/txn.ts';
 import { keyOfFolder, validValues } from '../registry/kv/kept-records.ts';
 import { historiesBelow, purgeKeys, sendAll } from '../registry/kv/kept-store.ts';
+import { contentOf, type KeyAccess } from '../registry/kv/key-access.ts';
+import { changeKey, type KeyAction } from '../registry/kv/key-changes.ts';
+import { type EditedScope, latestEdits } from '../registry/kv/key-edits.ts';
+import { valueAt } from '../registry/kv/key-history.ts';
+import type { DeletedKeys, ShownKey } from '../registry/kv/key-messages.ts';
+import { readKey, readRevision } from '../registry/kv/key-reader.ts';
 import { entryName, scopeOf } from '../registry/records/key-owner.ts';
 import { entryVersionRecords, plainVersionRecords } from '../registry/records/kv/history-records.ts';
 import { type KeyRoutesOptions, keyDoor } from './key-door.ts';
-import { contentOf, type KeyAccess } from './keys/key-access.ts';
-import { changeKey, type KeyAction } from './keys/key-changes.ts';
-import { type EditedScope, latestEdits } from './keys/key-edits.ts';
-import { valueAt } from './keys/key-history.ts';
-import type { DeletedKeys, ShownKey } from './keys/key-messages.ts';
-import { readKey, readRevision } from './keys/key-reader.ts';
 
 export function addKeyRoutes(router: Routes, options: KeyRoutesOptions): void {
   const { clock, keys } = options;

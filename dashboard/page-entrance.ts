@@ -4,9 +4,9 @@
 import { setJsonBody } from '../common/port/routes/json-answer.ts';
 import type { Handler, Routes } from '../common/port/routes/routes.ts';
 import type { Clock } from '../common/runtime/clock.ts';
+import type { KeyAccess } from '../registry/kv/key-access.ts';
 import { defaultDatacenter } from '../registry/records/names/dns-label.ts';
 import { nodeRecords } from '../registry/records/nodes/node.ts';
-import type { KeyAccess } from './keys/key-access.ts';
 import type { Home } from './messages.ts';
 
 const recordsMax = 200;

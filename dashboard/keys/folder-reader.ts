@@ -2,10 +2,10 @@
 // or the keys of a review. key-scan.ts keeps hidden keys out, and limits the calls.
 
 import { type KeyValue, RangeRequest } from '../../common/wire/api/generated/messages.ts';
+import { contentOf, type KeyAccess, type KeyRights } from '../../registry/kv/key-access.ts';
 import { entryName, scopeOf } from '../../registry/records/key-owner.ts';
 import { kvRecords } from '../../registry/records/kv/kv-records.ts';
 import { entriesMax, type FolderKey, type KeyEntry, type KeyLevel, type Part } from './folder-messages.ts';
-import { contentOf, type KeyAccess, type KeyRights } from './key-access.ts';
 import { nameText } from './key-name.ts';
 import { type Scan, scanKeys } from './key-scan.ts';
 

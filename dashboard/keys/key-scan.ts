@@ -4,7 +4,7 @@
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { type KeyValue, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
-import type { KeyAccess } from './key-access.ts';
+import type { KeyAccess } from '../../registry/kv/key-access.ts';
 
 const callsMax = 250;
 const hiddenKeysPerCall = 1_000;

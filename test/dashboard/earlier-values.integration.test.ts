@@ -1,7 +1,7 @@
 // Earlier values through a real host: Consul's API on a core node and on etcd, restores, and the page.
 
 import test, { type ExecutionContext } from 'ava';
-import type { DeletedKeys, ShownKey } from '../../dashboard/keys/key-messages.ts';
+import type { DeletedKeys, ShownKey } from '../../registry/kv/key-messages.ts';
 import { keyId, keyName } from '../../ui/model/key-ids.ts';
 import { BackedUpCluster } from '../cli/restore/backed-up-cluster.ts';
 import { runToEnd } from '../cli/verb-run.ts';

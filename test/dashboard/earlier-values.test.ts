@@ -6,12 +6,12 @@ import { JoinStore } from '../../access/join/join-store.ts';
 import { silentLogger } from '../../common/log.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { AuthEnableRequest } from '../../common/wire/api/generated/messages.ts';
-import { changeKey } from '../../dashboard/keys/key-changes.ts';
-import { valueAt } from '../../dashboard/keys/key-history.ts';
-import { plainBytesMax } from '../../dashboard/keys/key-messages.ts';
-import { readKey } from '../../dashboard/keys/key-reader.ts';
 import { keptLimits } from '../../registry/kv/kept-records.ts';
 import { historiesBelow, purgeKeys } from '../../registry/kv/kept-store.ts';
+import { changeKey } from '../../registry/kv/key-changes.ts';
+import { valueAt } from '../../registry/kv/key-history.ts';
+import { plainBytesMax } from '../../registry/kv/key-messages.ts';
+import { readKey } from '../../registry/kv/key-reader.ts';
 import {
   entryVersionRecords,
   keptPrefixesRecord,

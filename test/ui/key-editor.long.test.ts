@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import test, { type ExecutionContext } from 'ava';
 import type { Locator, Page } from 'playwright-core';
 import type { KeyLevel } from '../../dashboard/keys/folder-messages.ts';
-import type { KeyEdit, ShownKey } from '../../dashboard/keys/key-messages.ts';
+import type { KeyEdit, ShownKey } from '../../registry/kv/key-messages.ts';
 import { keyId, keyName } from '../../ui/model/key-ids.ts';
 import { holderRows, modeRow, putRows } from '../access/acl/records.ts';
 import { runToEnd } from '../cli/verb-run.ts';

@@ -3,8 +3,8 @@
 
 import { type Signal, signal } from '@preact/signals';
 import { entriesMax, type FolderKey, type Part } from '../../dashboard/keys/folder-messages.ts';
-import type { ChangeOutcome } from '../../dashboard/keys/key-messages.ts';
 import { utf8Text } from '../../dashboard/keys/key-name.ts';
+import type { ChangeOutcome } from '../../registry/kv/key-messages.ts';
 import { bytesText } from '../model/bytes-text.ts';
 import { folderLimits, keysText, readExport } from '../model/export-file.ts';
 import {

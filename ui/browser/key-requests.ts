@@ -1,6 +1,6 @@
 // The requests of the view Keys that carry whole values.
 
-import type { ChangeOutcome, KeyValueText } from '../../dashboard/keys/key-messages.ts';
+import type { ChangeOutcome, KeyValueText } from '../../registry/kv/key-messages.ts';
 import { bytesOf, type Content, contentOf } from '../model/key-content.ts';
 import { keyName } from '../model/key-ids.ts';
 import type { Draft } from './drafts.ts';

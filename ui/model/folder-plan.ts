@@ -2,8 +2,8 @@
 // out. ui/DESIGN.md has the rules. browser/folder-requests.ts makes the requests.
 
 import type { FolderKey } from '../../dashboard/keys/folder-messages.ts';
-import { type ChangeOutcome, entryBytesMax, plainBytesMax } from '../../dashboard/keys/key-messages.ts';
 import { utf8Text } from '../../dashboard/keys/key-name.ts';
+import { type ChangeOutcome, entryBytesMax, plainBytesMax } from '../../registry/kv/key-messages.ts';
 import { bytesText } from './bytes-text.ts';
 import type { FileEntry } from './export-file.ts';
 import { entriesFolder, isWithin, nameBytes } from './key-ids.ts';

@@ -4,7 +4,7 @@
 import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import type { KeyDetails } from '../../dashboard/keys/key-messages.ts';
+import type { KeyDetails } from '../../registry/kv/key-messages.ts';
 import { type Draft, drafts, isWork, setDraft } from '../browser/drafts.ts';
 import type * as KeyEditor from '../browser/key-editor.ts';
 import type { Editor } from '../browser/key-editor.ts';

@@ -2,7 +2,7 @@
 // writes anything: the draft continues from the new value, and is reviewed again.
 
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import type { KeyDetails } from '../../dashboard/keys/key-messages.ts';
+import type { KeyDetails } from '../../registry/kv/key-messages.ts';
 import { type Draft, setDraft } from '../browser/drafts.ts';
 import { problemText, wholeValue } from '../browser/key-requests.ts';
 import { type Content, isSame } from '../model/key-content.ts';

@@ -1,7 +1,7 @@
 // How a key has changed: its earlier values, who changed it on a dashboard, and the way to purge those values.
 
 import { useEffect, useState } from 'preact/hooks';
-import type { KeyDetails, KeyEdit, KeyValueText } from '../../dashboard/keys/key-messages.ts';
+import type { KeyDetails, KeyEdit, KeyValueText } from '../../registry/kv/key-messages.ts';
 import { problemText, wholeValue } from '../browser/key-requests.ts';
 import { ask, askJson } from '../browser/server.ts';
 import { nowMs } from '../browser/state.ts';

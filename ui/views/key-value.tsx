@@ -10,7 +10,7 @@ import {
   type LeaseDetails,
   plainBytesMax,
   type ShownKey,
-} from '../../dashboard/keys/key-messages.ts';
+} from '../../registry/kv/key-messages.ts';
 import { type Draft, drafts, isWork, setDraft } from '../browser/drafts.ts';
 import { refreshLists } from '../browser/key-lists.ts';
 import { download, problemText, wholeValue } from '../browser/key-requests.ts';

@@ -1,7 +1,7 @@
 // The view Keys: the tree, the drafts that wait, and the chosen key or folder, or the latest changes.
 
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { DeletedKeys as Found, KeyEdit } from '../../dashboard/keys/key-messages.ts';
+import type { DeletedKeys as Found, KeyEdit } from '../../registry/kv/key-messages.ts';
 import { drafts, isWork } from '../browser/drafts.ts';
 import { job } from '../browser/folder-requests.ts';
 import { usePolled } from '../browser/polled.ts';

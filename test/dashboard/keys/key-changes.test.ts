@@ -3,11 +3,11 @@
 import test from 'ava';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
 import { put } from '../../../common/wire/api/txn.ts';
-import type { KeyAccess } from '../../../dashboard/keys/key-access.ts';
-import { changeKey, type KeyAction } from '../../../dashboard/keys/key-changes.ts';
-import { latestEdits } from '../../../dashboard/keys/key-edits.ts';
-import { entryBytesMax } from '../../../dashboard/keys/key-messages.ts';
-import { readKey } from '../../../dashboard/keys/key-reader.ts';
+import type { KeyAccess } from '../../../registry/kv/key-access.ts';
+import { changeKey, type KeyAction } from '../../../registry/kv/key-changes.ts';
+import { latestEdits } from '../../../registry/kv/key-edits.ts';
+import { entryBytesMax } from '../../../registry/kv/key-messages.ts';
+import { readKey } from '../../../registry/kv/key-reader.ts';
 import { editsMax, entryEditRecords, plainEditRecords } from '../../../registry/records/kv/history-records.ts';
 import { readStoredValue, storedValue } from '../../../registry/records/kv/kv-entry.ts';
 import { dataKey, lockKey } from '../../../registry/records/kv/kv-records.ts';

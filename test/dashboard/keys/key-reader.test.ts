@@ -3,9 +3,9 @@
 import test from 'ava';
 import type { KeyLevel } from '../../../dashboard/keys/folder-messages.ts';
 import { readLevel } from '../../../dashboard/keys/folder-reader.ts';
-import type { KeyAccess } from '../../../dashboard/keys/key-access.ts';
-import type { KeyDetails } from '../../../dashboard/keys/key-messages.ts';
-import { readKey } from '../../../dashboard/keys/key-reader.ts';
+import type { KeyAccess } from '../../../registry/kv/key-access.ts';
+import type { KeyDetails } from '../../../registry/kv/key-messages.ts';
+import { readKey } from '../../../registry/kv/key-reader.ts';
 import { TestNode, testCall } from '../../harness/test-node.ts';
 
 async function start() {

@@ -3,7 +3,7 @@
 
 import { isUtf8 } from 'node:buffer';
 import { type KeyValue, LeaseTimeToLiveRequest, RangeRequest } from '../../common/wire/api/generated/messages.ts';
-import { scopeOf } from '../../registry/records/key-owner.ts';
+import { scopeOf } from '../records/key-owner.ts';
 import { contentOf, type KeyAccess } from './key-access.ts';
 import { editsOfKey } from './key-edits.ts';
 import { earlierValues, storedAt } from './key-history.ts';

@@ -14,8 +14,8 @@ import {
   type RequestOp,
 } from '../../common/wire/api/generated/messages.ts';
 import { put, remove } from '../../common/wire/api/txn.ts';
-import { scopeOf } from '../../registry/records/key-owner.ts';
-import { editsMax, entryEditRecords, plainEditRecords } from '../../registry/records/kv/history-records.ts';
+import { scopeOf } from '../records/key-owner.ts';
+import { editsMax, entryEditRecords, plainEditRecords } from '../records/kv/history-records.ts';
 import type { KeyAccess } from './key-access.ts';
 import type { KeyEdit } from './key-messages.ts';
 

@@ -4,9 +4,9 @@
 import { unless } from '../../common/wire/api/errors.ts';
 import { type KeyValue, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
-import { isKeptRecord, type KeptHistory, type KeptValue, validValues } from '../../registry/kv/kept-records.ts';
-import { historiesOf, isCopyOf, readKept } from '../../registry/kv/kept-store.ts';
-import { scopeOf } from '../../registry/records/key-owner.ts';
+import { scopeOf } from '../records/key-owner.ts';
+import { isKeptRecord, type KeptHistory, type KeptValue, validValues } from './kept-records.ts';
+import { historiesOf, isCopyOf, readKept } from './kept-store.ts';
 import type { KeyAccess } from './key-access.ts';
 import type { KeyDetails, KeyEdit } from './key-messages.ts';
 

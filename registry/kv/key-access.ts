@@ -3,8 +3,8 @@
 import type { Call } from '../../common/wire/api/call.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { scopeOf } from '../../registry/records/key-owner.ts';
-import { type KvContent, readStoredValue } from '../../registry/records/kv/kv-entry.ts';
+import { scopeOf } from '../records/key-owner.ts';
+import { type KvContent, readStoredValue } from '../records/kv/kv-entry.ts';
 
 /** The cluster as one client may use it. */
 export interface KeyAccess {
