@@ -34,6 +34,7 @@ export const options = defineOptions({
   ),
   tag: list('TAG', 'tag of the instance; may be repeated'),
   meta: list('NAME=VALUE', 'free-form information; may be repeated'),
+  'env-from': list('PREFIX', "pass Consul's keys below this folder to the command as variables; may be repeated"),
   weight: {
     kind: 'integer',
     default: 1,

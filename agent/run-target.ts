@@ -18,8 +18,11 @@ import { sleep, toldTo } from '../common/runtime/wait.ts';
 import { readClientTls } from '../common/tls/client-tls.ts';
 import { RangeRequest } from '../common/wire/api/generated/messages.ts';
 import { hasGuardPlan } from '../network/intentions/guard/guard-files.ts';
+import type { ShownEntry } from '../registry/kv/api-entries.ts';
+import { entryOf, readTree } from '../registry/kv/kv-reads.ts';
 import { withFormatGuard } from '../registry/records/format-guard.ts';
 import { keeperRecord } from '../registry/records/keeper/keeper-keys.ts';
+import { dataKey } from '../registry/records/kv/kv-records.ts';
 import type { ServiceDefinition } from './definitions/service-definition.ts';
 import { AgentPublication } from './exec/agent-publication.ts';
 import { chooseWay, type HostSecurity, type WayEvidence } from './exec/choose-way.ts';
@@ -55,6 +58,8 @@ export interface RunTarget {
   readonly usesAgent: boolean;
   /** Has the guard of this host close the port to refused callers before anything listens. Never rejects. */
   announce?(definition: ServiceDefinition, isWanted: () => boolean): Promise<void>;
+  /** Consul's keys below a prefix, which is in latin1. */
+  readKeys(prefix: string): Promise<readonly ShownEntry[]>;
   publish(parts: PublicationParts): Publication;
   close(): Promise<void>;
 }
@@ -99,6 +104,7 @@ function clusterTarget({ environment, identity: { address, node }, values }: Tar
     hostAddress,
     seeksAddress: true,
     usesAgent: false,
+    readKeys: async (prefix) => (await readTree(client, dataKey(prefix))).rows.map(entryOf),
     publish: (parts) =>
       new LeasePublication({ ...environment, ...parts, client, node, leaseTtlMs, dropExpired, hasUser }),
     close() {
@@ -142,6 +148,7 @@ function agentTarget(
     },
     seeksAddress: false,
     usesAgent: true,
+    readKeys: agent.readKeys,
     async announce({ id, port, service }, isWanted) {
       if (port === 0 || (first === undefined && !hasGuardPlan())) return;
       const report = { service: { service, id, address: ownAddress, port }, ttl: formatDuration(values.leaseTtl) };

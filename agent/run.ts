@@ -25,6 +25,7 @@ import { WrappedService } from './exec/wrapped-service.ts';
 import { resolveIdentity } from './identity.ts';
 import { options } from './run-options.ts';
 import { openTarget, type RunSurroundings, type RunTarget } from './run-target.ts';
+import { readKeyVariables } from './run-variables.ts';
 
 /**
  * How long the start of the process waits for its address, which requires an answer from the
@@ -43,7 +44,7 @@ export interface RunRequest {
 }
 
 /**
- * Resolves with the exit code of the command. Rejects with a UsageError before anything is started.
+ * Resolves with the exit code of the command. Rejects with a UsageError or StartError before anything is started.
  */
 export async function run(request: RunRequest): Promise<number> {
   const { values, isHostCluster = false, surroundings, command, environment } = request;
@@ -70,6 +71,9 @@ export async function run(request: RunRequest): Promise<number> {
   const reachFlags = target.usesAgent ? undefined : isHostCluster ? '' : endpointFlags(values.endpoints);
   const defaults = { node, mark: idMark };
   const id = idOn(node);
+  const ofKeys = await readKeyVariables(values.envFrom, target, environment).catch((error: unknown) =>
+    target.close().then(() => Promise.reject(error)),
+  );
   const signals: SignalRelay = { pending: [], deliver: undefined };
   const forgetSignals = onProcessSignals((signal, alreadyDelivered) => {
     if (signals.deliver === undefined) signals.pending.push(signal);
@@ -84,6 +88,7 @@ export async function run(request: RunRequest): Promise<number> {
     }
     const child = await startChild(command, {
       ...process.env,
+      ...ofKeys,
       ...childEnvironment({ ...flags, id }, hostAddress.current),
       [mark.name]: mark.value,
     });

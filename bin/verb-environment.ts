@@ -60,7 +60,7 @@ export function verbEnvironment(context: RunContext, otherCommands: readonly str
     exchange,
     readFile: readUserText,
     findMachine: findMachineSettings,
-    openAgent: () => openLocalAgent(context.shell.env),
+    openAgent: (named) => openLocalAgent(context.shell.env, named),
     fetchText: async (url, timeoutMs) => {
       const { status, text } = await fetchText({ url: new URL(url), timeoutMs, bytesMax: 64 * 1024 * 1024 });
       if (status !== 200) throw new Error(`HTTP status ${status}`);

@@ -1,4 +1,4 @@
-// Decides whether a command that only reads asks the cluster or the agent of its host. The agent is for a
+// Decides whether a command that only reads, or that is about Consul's keys, asks the cluster or the agent of its host. The agent is for a
 // user who has named no cluster, and cannot use the settings or the certificate of the machine.
 
 import { isDenied } from '../common/client/is-denied.ts';
@@ -21,6 +21,8 @@ export interface Reading {
   readonly environment: SessionEnvironment;
   readonly host: HostSettings;
   readonly given: ReadonlyMap<string, Origin>;
+  /** The agent shows a token only some services and nodes, which does not matter for keys. */
+  readonly isAboutKeys?: boolean;
   /** With the cluster. */
   readonly session: Session;
   /** Runs the verb. It prints nothing before its first read has succeeded. */
@@ -67,14 +69,14 @@ async function lacksCluster({ host, session }: Reading): Promise<boolean> {
 }
 
 /** Rejects if the agent refuses the token. */
-async function sessionWithAgent({ environment, given, session }: Reading): Promise<Session | NoAgent> {
+async function sessionWithAgent({ environment, given, isAboutKeys, session }: Reading): Promise<Session | NoAgent> {
   const agent = environment.openAgent!();
   const facts = await agent.facts(session.call()).catch((error: unknown) => {
     if (error instanceof NoAgent) return error;
     throw error;
   });
   if (facts instanceof NoAgent) return facts;
-  if (facts.isFiltered) {
+  if (facts.isFiltered && !isAboutKeys) {
     const whose = agent.hasToken
       ? 'your token may read'
       : 'may be read without a token; set CONSUL_HTTP_TOKEN to see more';

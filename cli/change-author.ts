@@ -35,7 +35,7 @@ export function txnWithNote(
 ): Promise<TxnResponse> {
   const { client } = session;
   const host = ownNodeName();
-  const noteOf = (writer: string): RequestOp => noteOperation(writer, { by: `${userOf(session)} on ${host}`, why });
+  const noteOf = (writer: string): RequestOp => noteOperation(writer, { by: authorOf(session), why });
   const commit = (notes: readonly RequestOp[]) =>
     client.txn(TxnRequest.create({ compare, success: [...operations, ...notes] }), session.call());
   // The user of a host may change only its own instances, and write only its own note.
@@ -53,10 +53,10 @@ function nodeOf(operation: RequestOp | undefined): string | undefined {
   return place.kind === 'instance' ? nodeOfSlot(place.id) : undefined;
 }
 
-function userOf({ env, global }: Session): string {
-  const person = ownUserName(env);
+/** `alice on host-a`, or with a user of the cluster `alice (as deploy) on host-a`. */
+export function authorOf({ env, global }: Session): string {
   const [user = ''] = global.user.split(':');
-  return user === '' ? person : `${person} (as ${user})`;
+  return `${ownUserName(env)}${user === '' ? '' : ` (as ${user})`} on ${ownNodeName()}`;
 }
 
 /** Each conflict means that another command has succeeded, so this many may run together. */

@@ -26,6 +26,8 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   doctor: [''],
   'kv get': ['config/web/port'],
   'kv put': ['config/web/port 8080'],
+  'kv history': ['app/config'],
+  'kv rollback': ['app/config', '--to 42 app/config'],
   'kv list': ['config/'],
   'kv delete': ['config/web/port'],
   'kv export': ['config/ > keys.json'],

@@ -1,4 +1,4 @@
-// The registry as the agent of this host shows it to a token, for a user without credentials for the
+// The agent of this host, and the registry as it shows that to a token, for a user without credentials for the
 // cluster. The variables are those of Consul's commands. agent-reads.ts decides when a command uses it.
 
 import * as v from 'valibot';
@@ -12,6 +12,7 @@ import {
 } from '../access/acl/command-reads.ts';
 import { refusingService } from '../access/acl/visible-registry.ts';
 import type { ClusterClient } from '../common/client/cluster-client.ts';
+import type { EndpointAddress } from '../common/client/endpoints/endpoint-address.ts';
 import { readTokenFile } from '../common/consul/consul-options.ts';
 import { ownAgentAt } from '../common/consul/own-agent.ts';
 import { fetchText } from '../common/http/send-request.ts';
@@ -28,26 +29,53 @@ import { ExitError, exitCodes } from './exit-error.ts';
 const answerBytesMax = 64 * 1024 * 1024;
 const reasonCharsMax = 300;
 const defaultTimeoutMs = 5_000;
+const filteredHeader = 'x-consul-results-filtered-by-acls';
+/** The routes of the dashboard refuse in JSON. */
+const pageRefusal = v.object({ message: v.string() });
 const tlsVariables = { cacert: 'CONSUL_CACERT', cert: 'CONSUL_CLIENT_CERT', key: 'CONSUL_CLIENT_KEY' };
 
 /** Nothing at the address can read the registry for commands. */
-export class NoAgent extends Error {}
+export class NoAgent extends ExitError {
+  constructor(message: string, options?: ErrorOptions) {
+    super(exitCodes.error, message, options);
+  }
+}
 
 /** Its methods reject with NoAgent, with an ExitError if the agent refuses the token, or with the error of the cluster. */
 export interface LocalAgent {
   readonly hasToken: boolean;
+  /** Resolves for the status 200, and for 404 with an empty text. It is never retried. */
+  request(request: AgentRequest): Promise<AgentAnswer>;
   facts(call: Call): Promise<ReaderFacts>;
   virtualAddresses(call: Call): Promise<ListedAddress[]>;
   /** It has ranges and the times of leases. Default: the datacenter of the agent. */
   client(datacenter?: string): ClusterClient;
 }
 
+export interface AgentRequest {
+  readonly method?: 'GET' | 'PUT' | 'POST' | 'DELETE';
+  /** The path and the query, which are sent as they are. */
+  readonly target: string;
+  readonly body?: Buffer | string | undefined;
+  readonly timeoutMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface AgentAnswer {
+  readonly isFound: boolean;
+  readonly text: string;
+  /** For a blocking query. */
+  readonly index: number;
+  /** ACLs have hidden a part. The agent does not say so to a client without a token. */
+  readonly isFiltered: boolean;
+}
+
 type Variables = Readonly<Record<string, string | undefined>>;
 type Ask = (path: string, query: Record<string, string>, call: Call) => Promise<string>;
 
 /** Throws a UsageError or StartError for invalid variables. */
-export function openLocalAgent(env: Variables): LocalAgent {
-  const { authority, path: socketPath, scheme, url } = ownAgentAt(env.CONSUL_HTTP_ADDR ?? '');
+export function openLocalAgent(env: Variables, named?: EndpointAddress): LocalAgent {
+  const { authority, path: socketPath, scheme, url } = named ?? ownAgentAt(env.CONSUL_HTTP_ADDR ?? '');
   const token =
     readTokenFile('CONSUL_HTTP_TOKEN_FILE', env.CONSUL_HTTP_TOKEN_FILE ?? '') ?? env.CONSUL_HTTP_TOKEN ?? '';
   if (/[^ -~]/.test(token)) throw new UsageError('CONSUL_HTTP_TOKEN: may only have printable ASCII characters');
@@ -57,28 +85,41 @@ export function openLocalAgent(env: Variables): LocalAgent {
   const tls = isSecure ? readClientTls(files, { flags: tlsVariables }) : undefined;
   const stranger = (): Error =>
     new NoAgent(`the agent at ${url} cannot read the registry for you, which needs Rollcall 0.4.0 or later`);
-  const ask: Ask = async (path, query, call) => {
+  const request: LocalAgent['request'] = async ({ timeoutMs = defaultTimeoutMs, ...rest }) => {
     const { headers, status, text } = await fetchText({
-      url: new URL(`${isSecure ? 'https' : 'http'}://${authority}${path}?${new URLSearchParams(query)}`),
+      ...rest,
+      url: new URL(`${isSecure ? 'https' : 'http'}://${authority}`),
       place: socketPath === undefined ? undefined : { path: socketPath },
       headers: token === '' ? {} : { 'x-consul-token': token },
       bytesMax: answerBytesMax,
-      timeoutMs: call.timeoutMs ?? defaultTimeoutMs,
+      timeoutMs,
       tls,
     }).catch((error: unknown) => {
-      const advice = /ECONNREFUSED|ENOENT/.test(messageOf(error))
-        ? 'CONSUL_HTTP_ADDR names another'
+      const isAbsent = /ECONNREFUSED|ENOENT/.test(messageOf(error));
+      const advice = isAbsent
+        ? `${named ? '--agent' : 'CONSUL_HTTP_ADDR'} names another`
         : 'it may not reach its cluster';
       throw new NoAgent(`the agent at ${url} does not answer (${messageOf(error)}); ${advice}`, { cause: error });
     });
-    if (status === 200) return text;
-    if (status === 404) throw stranger();
-    const reason = text.trim().slice(0, reasonCharsMax);
+    const [index, isFiltered] = [Number(headers['x-consul-index']) || 0, headers[filteredHeader] === 'true'];
+    const refusal = status === 200 ? undefined : jsonAs(pageRefusal, text)?.message;
+    if (status === 200 || (status === 404 && refusal === undefined)) {
+      return { isFound: status === 200, text: status === 200 ? text : '', index, isFiltered };
+    }
+    const reason = (refusal ?? text).trim().slice(0, reasonCharsMax);
     if (headers[statusHeader] !== undefined) throw new ApiError(Number(headers[statusHeader]) as Status, reason);
-    const advice = status === 403 ? '; give a token that may read in CONSUL_HTTP_TOKEN or CONSUL_HTTP_TOKEN_FILE' : '';
+    const may = rest.method === undefined ? 'read' : 'write';
+    const isOfToken = status === 403 && !reason.includes('--kv');
+    const advice = isOfToken ? `; give a token that may ${may} in CONSUL_HTTP_TOKEN or CONSUL_HTTP_TOKEN_FILE` : '';
     throw new ExitError(exitCodes.error, `the agent at ${url} answers: ${reason}${advice}`);
   };
+  const ask: Ask = async (path, query, { timeoutMs }) => {
+    const { isFound, text } = await request({ target: `${path}?${new URLSearchParams(query)}`, timeoutMs });
+    if (!isFound) throw stranger();
+    return text;
+  };
   return {
+    request,
     hasToken: token !== '',
     async facts(call) {
       const facts = jsonAs(readerFactsSchema, await ask(readPaths.facts, {}, call));

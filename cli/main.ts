@@ -241,8 +241,10 @@ async function runInSession(
     verb.run({ ...invocation, session, advice: machineAdvice(settings) });
   const explained = (error: unknown): unknown => withSettingsHint(error, settings);
   const onlyReads = readingVerbs.includes(verb) || verb.onlyReads?.(invocation) === true;
+  const isAboutKeys = verb.name.startsWith('kv ');
   try {
-    if (onlyReads) return await readAnyWay({ environment, explained, given: origins, host, run: runIn, session });
+    if (onlyReads || isAboutKeys)
+      return await readAnyWay({ environment, explained, given: origins, host, isAboutKeys, run: runIn, session });
     return await runIn(session).catch((error: unknown) => Promise.reject(explained(error)));
   } catch (error) {
     throw isEtcdctls(verb.name)

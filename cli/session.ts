@@ -8,6 +8,7 @@ import type { AccessFiles } from '../access/trust/remote-access.ts';
 import type { UserPassword } from '../common/client/auth/token-keeper.ts';
 import type { ClusterClient, OpenClient } from '../common/client/cluster-client.ts';
 import type { EndpointDiscovery } from '../common/client/endpoints/cluster-tracker.ts';
+import type { EndpointAddress } from '../common/client/endpoints/endpoint-address.ts';
 import { discoverEndpoints, discoveredServerName, type LookupSrv } from '../common/client/endpoints/srv-endpoints.ts';
 import { outgoingCall } from '../common/client/outgoing-call.ts';
 import type { Responder } from '../common/config/forwarding-rules.ts';
@@ -69,8 +70,8 @@ export interface SessionEnvironment {
   readonly readFile: (path: string) => string;
   /** Absent: this machine has not joined a cluster. */
   readonly findMachine?: FindMachine;
-  /** The agent of this host. Absent: commands ask only the cluster. Throws a UsageError or StartError. */
-  readonly openAgent?: () => LocalAgent;
+  /** The agent of this host, or the one that is named. Absent: commands ask only the cluster. Throws a UsageError or StartError. */
+  readonly openAgent?: (named?: EndpointAddress) => LocalAgent;
   /** HTTP GET. Rejects if there is no response or its status is not 2xx. */
   readonly fetchText: (url: string, timeoutMs: number) => Promise<string>;
   /** Creates a data directory from a snapshot. This is server code, which bin/ loads on demand. */

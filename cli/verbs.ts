@@ -27,6 +27,7 @@ import { joinTokenCreate, joinTokenList, joinTokenRevoke } from './join/join-tok
 import { nodeReset } from './join/node-reset.ts';
 import { joinTokenPrepare } from './join/prepare-tokens.ts';
 import { kvDelete, kvImport, kvPut } from './kv/changes.ts';
+import { kvHistory, kvRollback } from './kv/history.ts';
 import { kvExport, kvGet, kvList } from './kv/reads.ts';
 import { nodeForget, nodeRemove } from './node/node-forget.ts';
 import { nodeList, nodeShow } from './node/node-list.ts';
@@ -129,6 +130,8 @@ export const registryVerbs: readonly Verb[] = [
   kvDelete,
   kvExport,
   kvImport,
+  kvHistory,
+  kvRollback,
   earlierValuesKeep,
   earlierValuesPurge,
   aclImport,

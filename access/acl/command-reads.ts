@@ -30,6 +30,8 @@ export const readerFactsSchema = v.object({
   goZeroKeys: field.list(v.string()),
   /** The ACLs are enforced, and the token may not read all services and nodes. */
   isFiltered: v.boolean(),
+  /** The same for Consul's keys. Agents up to 0.6.0 do not say. */
+  hidesKeys: v.optional(v.boolean()),
 }) satisfies field.Field<ForeignValues>;
 export type ReaderFacts = field.Value<typeof readerFactsSchema>;
 

@@ -36,7 +36,7 @@ export interface CommandRoutesOptions {
   readonly clock: Clock;
   readonly datacenter: string;
   readonly limitList?: LimitList | undefined;
-  readonly values: Omit<ReaderFacts, 'isFiltered'>;
+  readonly values: Omit<ReaderFacts, 'hidesKeys' | 'isFiltered'>;
   readonly service: Service;
   /** Rejects with a Refusal if there is no way into that datacenter. */
   readonly remote: (datacenter: string) => Promise<Service>;
@@ -86,7 +86,8 @@ export function addCommandRoutes(router: Routes, options: CommandRoutesOptions):
   add(readPaths.facts, async (context) => {
     const { goZeroKeys, grpcPrefix, kratosPrefix, skydnsPrefix, zone } = values;
     const isFiltered = !wholeCatalog.every(sightOf(context));
-    const facts: ReaderFacts = { zone, goZeroKeys, grpcPrefix, kratosPrefix, skydnsPrefix, isFiltered };
+    const hidesKeys = !sightOf(context)({ ...toRead('key'), isTree: true });
+    const facts: ReaderFacts = { zone, goZeroKeys, grpcPrefix, kratosPrefix, skydnsPrefix, isFiltered, hidesKeys };
     return JSON.stringify(facts);
   });
   add(readPaths.range, async (context, call) => {

@@ -6,10 +6,14 @@ import { printableLine } from '../../common/printable-text.ts';
 import { jsonIn } from '../../common/runtime/json-in.ts';
 import { isMapping } from '../../common/runtime/parsed-values.ts';
 import type { ClientTls } from '../../common/tls/client-tls.ts';
+import { apiEntries, entryTarget, type ShownEntry } from '../../registry/kv/api-entries.ts';
+import { filteredHeader } from '../requests/caller.ts';
 import { type AgentFacts, type RunAnswer, type RunReport, runPath } from '../sources/run-messages.ts';
 
 const timeoutMs = 2_000;
 const answerBytesMax = 64 * 1024;
+/** The variables of a process have about 2 MiB together. */
+const keysBytesMax = 4 * 1024 * 1024;
 const reasonCharsMax = 300;
 
 /** The agent has answered, and will answer the same until somebody acts. */
@@ -22,6 +26,8 @@ export interface LocalAgent {
   announce(report: RunReport): Promise<void>;
   report(wrapper: string, report: RunReport): Promise<RunAnswer>;
   end(wrapper: string): Promise<void>;
+  /** Consul's keys below a prefix. It refuses a list of which ACLs have hidden a part. */
+  readKeys(prefix: string): Promise<readonly ShownEntry[]>;
 }
 
 export interface AgentPlace {
@@ -35,18 +41,20 @@ export interface AgentPlace {
 export function localAgent({ address, tls, token }: AgentPlace): LocalAgent {
   const { authority, path: socketPath, url } = address;
   const stranger = (): Error => new AgentRefusal(`${url} is not an agent of Rollcall, or one of an older release`);
-  const ask = async ({ body, method, path }: Question): Promise<string> => {
-    const { status, text } = await fetchText({
+  const ask = async ({ body, isOfKeys, method, path }: Question): Promise<string> => {
+    const { headers, status, text } = await fetchText({
       url: new URL(`${tls === undefined ? 'http' : 'https'}://${authority}${path}`),
       place: socketPath === undefined ? undefined : { path: socketPath },
       headers: token === '' ? {} : { 'x-consul-token': token },
-      bytesMax: answerBytesMax,
+      bytesMax: isOfKeys ? keysBytesMax : answerBytesMax,
       method,
       body,
       tls,
       timeoutMs,
     });
-    if (status === 200) return text;
+    if (isOfKeys && headers[filteredHeader.toLowerCase()] === 'true')
+      throw new AgentRefusal('the token may not read all its keys');
+    if (status === 200 || (isOfKeys && status === 404 && text === '')) return text;
     if (status === 404 || status === 405) throw stranger();
     const reason = printableLine(text.trim().slice(0, reasonCharsMax));
     if (status >= 500 || status === 408) throw new Error(`HTTP ${status}: ${reason}`);
@@ -68,6 +76,8 @@ export function localAgent({ address, tls, token }: AgentPlace): LocalAgent {
       return answer as RunAnswer;
     },
     end: async (wrapper) => void (await ask({ method: 'DELETE', path: `${runPath}/${wrapper}` })),
+    readKeys: async (prefix) =>
+      apiEntries(await ask({ method: 'GET', path: entryTarget(prefix, { recurse: '' }), isOfKeys: true })),
   };
 }
 
@@ -75,4 +85,5 @@ interface Question {
   readonly method: string;
   readonly path: string;
   readonly body?: string;
+  readonly isOfKeys?: boolean;
 }

@@ -8,6 +8,7 @@ import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { matchesWords } from '../../registry/journal/entry-words.ts';
 import { PendingEntries } from '../../registry/journal/pending-entries.ts';
 import type { JournalEntry } from '../../registry/records/journal/journal-entry.ts';
+import { chatText } from './chat-text.ts';
 
 const entriesPerRequestMax = 100;
 /** With the pauses below, a receiver may be away for about six minutes. */
@@ -39,6 +40,8 @@ export class Webhook {
   /** The entries that were taken from `#pending` and are not delivered yet, and up to when they reach. */
   #taken: { entries: readonly JournalEntry[]; readonly upToMs: number } | undefined;
   #attempts = 0;
+  /** Why the last entries were dropped; undefined if they were delivered. */
+  #refusal: unknown;
   readonly #task: Task;
 
   constructor(options: WebhookOptions) {
@@ -48,7 +51,8 @@ export class Webhook {
     const [name, run] = ['deliver events to a webhook', () => this.#work()];
     // Only a delivery ends the failure of the task, so it does not run without entries.
     const isReady = (): boolean => this.#taken !== undefined || this.#pending.size > 0;
-    this.#task = new Task(options, { name, retry, fields, isReady, run });
+    const isLogged = (error: unknown): boolean => error === this.#refusal;
+    this.#task = new Task(options, { name, retry, fields, isLogged, isReady, run });
   }
 
   add(entries: readonly JournalEntry[], writtenMs: number): void {
@@ -64,9 +68,9 @@ export class Webhook {
   async #work(): Promise<void> {
     this.#taken ??= { entries: this.#pending.take(), upToMs: this.#receivedMs };
     const taken = this.#taken;
-    let refusal: unknown;
+    this.#refusal = undefined;
     while (taken.entries.length > 0) {
-      refusal = await this.#deliver(taken.entries.slice(0, entriesPerRequestMax));
+      this.#refusal = await this.#deliver(taken.entries.slice(0, entriesPerRequestMax));
       if (this.#task.isStopped) return;
       taken.entries = taken.entries.slice(entriesPerRequestMax);
       this.#attempts = 0;
@@ -74,14 +78,14 @@ export class Webhook {
     }
     this.#taken = undefined;
     this.#options.onDone(taken.upToMs);
-    if (refusal !== undefined) throw refusal;
+    if (this.#refusal !== undefined) throw this.#refusal;
     if (this.#pending.size > 0) this.#task.want();
   }
 
   /** Rejects if the request should be repeated. Resolves with the error if the entries are dropped. */
   async #deliver(entries: readonly JournalEntry[]): Promise<unknown> {
     const { log, node, post, secret, url } = this.#options;
-    const body = JSON.stringify({ node, entries });
+    const body = JSON.stringify({ node, entries, text: chatText(entries) });
     const signature = secret === undefined ? undefined : createHmac('sha256', secret).update(body).digest('hex');
     const headers = {
       'content-type': 'application/json',

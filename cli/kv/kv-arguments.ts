@@ -1,6 +1,7 @@
 // The arguments of the `kv` verbs, with the conventions of `consul kv`: `-` is standard input, and `@FILE` a file.
 
 import { readUserBytesLater } from '../../common/files/user-file.ts';
+import { cached } from '../../common/runtime/cached.ts';
 import { formatSize } from '../../common/runtime/units.ts';
 import { exitCodes, failure, orExit } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
@@ -13,7 +14,15 @@ export function keyOf([word = '', ...more]: readonly string[]): string {
   return bytesOf(word).toString('latin1').replace(/^\//, '');
 }
 
-export async function dataOf(session: Session, word: string, bytesMax: number): Promise<Buffer> {
+/** A verb runs again through the agent if the cluster refuses it, but a pipe can be read only once. */
+const dataOfCommand = new WeakMap<Session['out'], Map<string, Promise<Buffer>>>();
+
+export function dataOf(session: Session, word: string, bytesMax: number): Promise<Buffer> {
+  const known = cached(dataOfCommand, session.out, () => new Map<string, Promise<Buffer>>());
+  return cached(known, word, () => readData(session, word, bytesMax));
+}
+
+async function readData(session: Session, word: string, bytesMax: number): Promise<Buffer> {
   if (word.startsWith('@'))
     return orExit(readUserBytesLater(word.slice(1), bytesMax), exitCodes.error, `cannot read ${word.slice(1)}`);
   if (word !== '-') return bytesOf(word);

@@ -1,6 +1,6 @@
 // The output of the `kv` verbs. Pipes get keys and values as they are stored, and terminals get them made safe.
 
-import type { KvEntry } from '../../registry/records/kv/kv-entry.ts';
+import type { ShownEntry } from '../../registry/kv/api-entries.ts';
 import { keyBytes } from '../../registry/records/kv/kv-records.ts';
 import { jsonString } from '../format/go-json.ts';
 import type { Session } from '../session.ts';
@@ -13,13 +13,13 @@ export function printKv(session: Session, { json, text }: Record<'json' | 'text'
 }
 
 /** Written by hand, because flags have 64 bits. */
-export function entryJson({ createIndex, flags, holder, key, lockIndex, modifyIndex, value }: KvEntry): string {
+export function entryJson({ createIndex, flags, holder, key, lockIndex, modifyIndex, value }: ShownEntry): string {
   const rest = { value: value.toString('base64'), createIndex, modifyIndex, lockIndex, session: holder?.session };
   return `{"key":${jsonString(keyText(key))},"flags":${flags},${JSON.stringify(rest).slice(1)}`;
 }
 
 /** As `consul kv get -detailed`. */
-export function entryDetails(entry: KvEntry, value: string): string {
+export function entryDetails(entry: ShownEntry, value: string): string {
   const { createIndex: CreateIndex, flags: Flags, key: Key, lockIndex: LockIndex, modifyIndex: ModifyIndex } = entry;
   const fields = {
     CreateIndex,

@@ -2,7 +2,7 @@
 
 import { isUtf8 } from 'node:buffer';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import type { KvEntry } from '../../registry/records/kv/kv-entry.ts';
+import type { ShownEntry } from '../../registry/kv/api-entries.ts';
 import { keyBytes } from '../../registry/records/kv/kv-records.ts';
 import { failure } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
@@ -33,7 +33,7 @@ export const kvGet: Verb = defineVerb({
     if (key === '' && !recurse) throw usageError('kv get needs a key, or --recurse');
     const entries = await (recurse ? readPrefix(session, key) : readEntries(session, [key]));
     if (entries.length === 0 && !recurse) throw failure(`no key exists at: ${keyText(key)}`);
-    const textOf = (entry: KvEntry): string => {
+    const textOf = (entry: ShownEntry): string => {
       const value = entry.value.toString(base64 ? 'base64' : 'latin1');
       return detailed ? entryDetails(entry, value) : `${recurse ? `${entry.key}:` : ''}${value}\n`;
     };
@@ -55,7 +55,7 @@ export const kvList: Verb = defineVerb({
 
 async function listKeys(session: Session, prefix: string, separator: string): Promise<number> {
   const mark = Buffer.from(separator).toString('latin1');
-  const cut = ({ key }: KvEntry): string => {
+  const cut = ({ key }: ShownEntry): string => {
     const at = mark === '' ? -1 : key.indexOf(mark, prefix.length);
     return at < 0 ? key : key.slice(0, at + mark.length);
   };

@@ -4,29 +4,45 @@ import { nearestNames } from '../../common/config/nearest.ts';
 import { printableLine } from '../../common/printable-text.ts';
 import { isServing } from '../../registry/records/instances/instance.ts';
 import { failedTtlSeconds } from '../../registry/records/leases/failed-records.ts';
+import { labelTexts } from '../../registry/records/nodes/node.ts';
 import { failure } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
 import { readJournalIfPossible } from '../reads/journal-read.ts';
 import { suggestion } from '../reads/known-names.ts';
 import { readNodes } from '../reads/node-read.ts';
+import type { ListedNode } from '../reads/node-rows.ts';
 import { readRegistry } from '../reads/registry-read.ts';
 import { usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
-import { defineVerb, noOptions, type Verb } from '../verb.ts';
+import { defineVerb, listFlag, noOptions, type Verb } from '../verb.ts';
 
 export const nodeList = defineVerb({
   name: 'node list',
   usage: '[flags]',
   summary: 'lists the nodes with their instances, and the agents that have failed or have left in the last day',
-  options: noOptions,
-  async run({ args, session }) {
+  options: { label: listFlag('NAME[=VALUE]', 'only nodes with this label of --node-meta; may be repeated') },
+  async run({ args, session, values }) {
     if (args.length > 0) throw usageError('node list takes no arguments');
+    if (values.label.some((wanted) => wanted.startsWith('='))) throw usageError('--label: expected NAME or NAME=VALUE');
     const instances = (await readRegistry(session)).instances.map(({ instance }) => instance);
     const entries = await readJournalIfPossible(session, session.clock.wallMs() - failedTtlSeconds * 1_000);
-    const rows = await readNodes(session, { instances, entries });
+    const rows = (await readNodes(session, { instances, entries })).filter((row) =>
+      values.label.every((wanted) => hasLabel(row, wanted)),
+    );
+    const hasLabels = rows.some(({ labels }) => labels !== undefined);
     printService(session, {
-      header: ['NODE', 'ADDRESS', 'STATUS', 'SINCE', session.words('PASSING'), 'TOTAL', 'PROBLEM', 'RELEASE'],
-      rows: rows.map(({ node, address, status, end, since, passing, total, cause, release }) => [
+      header: [
+        'NODE',
+        'ADDRESS',
+        'STATUS',
+        'SINCE',
+        session.words('PASSING'),
+        'TOTAL',
+        'PROBLEM',
+        'RELEASE',
+        ...(hasLabels ? ['LABELS'] : []),
+      ],
+      rows: rows.map(({ node, address, status, end, since, passing, total, cause, release, labels }) => [
         node,
         address || '-',
         status === 'gone' ? session.words(status, end === 'deregistered' ? 'leftNode' : 'failedNode') : status,
@@ -35,12 +51,17 @@ export const nodeList = defineVerb({
         String(total),
         cause || '-',
         release ?? '-',
+        ...(hasLabels ? [labelTexts(labels).join(',') || '-'] : []),
       ]),
       json: rows,
     });
     return 0;
   },
 });
+
+function hasLabel({ labels = {} }: ListedNode, wanted: string): boolean {
+  return wanted.includes('=') ? labelTexts(labels).includes(wanted) : Object.hasOwn(labels, wanted);
+}
 
 /** `node show`: one row of `node list`, and the instances on that node. */
 export const nodeShow: Verb = defineVerb({
@@ -69,6 +90,8 @@ export const nodeShow: Verb = defineVerb({
       json: { ...row, instances },
     });
     const further = session.printer.format === 'json' ? [] : (row.rejected?.slice(1) ?? []);
+    if (row.labels !== undefined && session.printer.format !== 'json')
+      session.out.write(`${printableLine(`labels: ${labelTexts(row.labels).join(', ')}`)}\n`);
     for (const text of further) session.out.write(`${printableLine(`also rejected: ${text}`)}\n`);
     return 0;
   },

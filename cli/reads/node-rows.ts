@@ -34,6 +34,9 @@ export interface ListedNode {
   readonly rejected?: readonly string[];
   /** Only while its agent has a lease. */
   readonly release?: string;
+  /** Those of `--node-meta`. Absent if it has none. */
+  readonly labels?: Node['meta'];
+  readonly zone?: string;
 }
 
 export interface NodeFacts {
@@ -79,11 +82,12 @@ export function nodeRows(facts: NodeFacts): ListedNode[] {
   return [...names].sort().map((name) => {
     const end = known.has(name) ? undefined : (failures.get(name) ?? ends.get(name));
     const hasFailed = failures.has(name);
+    const { address = '', meta = {}, zone } = known.get(name) ?? failed.get(name) ?? {};
     const rejected = rejectedDefinitions(known.get(name) ?? {});
     const why = end?.cause ?? (hasFailed ? 'its lease expired' : drained.has(name) ? undefined : problems.get(name));
     return {
       node: name,
-      address: (known.get(name) ?? failed.get(name))?.address ?? '',
+      address,
       status: end !== undefined || hasFailed ? 'gone' : known.has(name) || syncing.has(name) ? 'up' : 'no agent',
       since: end?.atMs ?? upSince(agents.get(name), last.get(name), nowMs),
       ...(counts.get(name) ?? { passing: 0, total: 0 }),
@@ -100,6 +104,8 @@ export function nodeRows(facts: NodeFacts): ListedNode[] {
       ...((known.get(name)?.external !== undefined || isSyncNode(name)) && { isExternal: true }),
       ...(rejected.length > 0 && { rejected }),
       ...releases.get(name),
+      ...(Object.keys(meta).length > 0 && { labels: meta }),
+      ...(zone && { zone }),
     };
   });
 }

@@ -6,11 +6,12 @@ import { formatDuration } from '../../common/runtime/units.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { type Instance, isServing } from '../../registry/records/instances/instance.ts';
 import { problemOf, verdictOf } from '../../registry/records/instances/verdict.ts';
+import { unaliased } from '../../registry/records/routing/service-alias.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { readShutOutHosts, type ShutOutHosts, shutOutText } from '../reads/admission-read.ts';
 import { readAllLayouts } from '../reads/all-layouts.ts';
 import { serviceHint } from '../reads/known-names.ts';
-import { followAlias } from '../reads/routing-read.ts';
+import { readAliases } from '../reads/routing-read.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, durationFlag, textFlag } from '../verb.ts';
@@ -32,12 +33,10 @@ export const serviceWait = defineVerb({
     timeout: durationFlag('1m', 'how long to wait', { minMs: 0, maxMs: 86_400_000 }),
   },
   async run({ args, values: { count, tag, timeout }, session }) {
-    const [name, id, ...more] = args;
-    if (!name || id === '' || more.length > 0) {
+    const [service, id, ...more] = args;
+    if (!service || id === '' || more.length > 0) {
       throw usageError('service wait needs the name of a service, and optionally the id of an instance');
     }
-    // An unreachable cluster is a reason to wait, and no error yet.
-    const service = await followAlias(session, name).catch(() => name);
     const isWanted = (instance: Instance): boolean =>
       (id === undefined || id === instance.id || id === instance.slot) && (tag === '' || instance.tags.includes(tag));
     const { answered, instances, shutOut } = await awaited(session, { service, isWanted, count, timeoutMs: timeout });
@@ -83,11 +82,12 @@ interface Found {
 }
 
 /** The wanted instances, as soon as enough of them are answered, or when the time is up. */
-async function awaited(session: Session, { service, isWanted, count, timeoutMs }: Wish): Promise<Found> {
+async function awaited(session: Session, { service: name, isWanted, count, timeoutMs }: Wish): Promise<Found> {
   const { clock } = session;
   const endMs = clock.monotonicMs() + timeoutMs;
   for (let pause: number = pauseMs.min; ; pause = Math.min(2 * pause, pauseMs.max)) {
     try {
+      const service = unaliased(await readAliases(session), name);
       const instances = (await readAllLayouts(session, service)).instances
         .map(({ instance }) => instance)
         .filter(isWanted);

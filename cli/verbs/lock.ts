@@ -1,17 +1,21 @@
 // `lock NAME [COMMAND …]`: holds a lock until it receives a signal, or while a command runs, whose
 // exit code it returns.
 
+import { parseEndpoint } from '../../common/client/endpoints/endpoint-address.ts';
+import { noEndpointText } from '../../common/client/endpoints/endpoint-pool.ts';
+import { isDenied } from '../../common/client/is-denied.ts';
+import { defaultAgent } from '../../common/consul/own-agent.ts';
 import { signalMarked } from '../../common/host/marked-processes.ts';
+import { attempt } from '../../common/runtime/attempt.ts';
+import { StartError } from '../../common/runtime/role.ts';
 import { polled, waitUntil } from '../../common/runtime/wait.ts';
-import { askCluster } from '../cluster-call.ts';
-import { showHolder } from '../concurrency/contender.ts';
-import { type LeaseSession, openLeaseSession } from '../concurrency/lease-session.ts';
-import { acquireLock, type HeldLock } from '../concurrency/mutex.ts';
-import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
-import { bytesOf } from '../format/byte-text.ts';
+import { takeConsulLock } from '../concurrency/consul-lock.ts';
+import { takeEtcdLock } from '../concurrency/etcd-lock.ts';
+import type { JobLock, LockWish } from '../concurrency/job-lock.ts';
+import { badArgs, ExitError, exitCodes, failure } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { type RunningCommand, startCommand } from '../terminal/child-command.ts';
-import { defineVerb, durationFlag } from '../verb.ts';
+import { defineVerb, durationFlag, flag, type Invocation, textFlag } from '../verb.ts';
 
 const ttl = {
   kind: 'integer',
@@ -20,7 +24,25 @@ const ttl = {
   help: 'seconds until the lock of a dead holder is released',
 } as const;
 
-const grace = durationFlag('5s', 'time between SIGTERM and SIGKILL for a command that has lost its lock');
+const options = {
+  ttl,
+  grace: durationFlag('5s', 'time between SIGTERM and SIGKILL for a command that has lost its lock'),
+  agent: textFlag(
+    '',
+    'ADDR',
+    "take Consul's lock NAME through this agent, such as 127.0.0.1:8500; it needs no user of the cluster",
+  ),
+  'no-wait': flag(`exit with ${exitCodes.lockHeld} if somebody else holds the lock`),
+  timeout: durationFlag(
+    '0s',
+    `exit with ${exitCodes.lockHeld} if somebody else still holds the lock after this time (default: wait for ever)`,
+  ),
+  hold: durationFlag(
+    '0s',
+    'keep the lock until this time has passed since COMMAND began, so that a job on many hosts runs once; implies --no-wait',
+    { maxMs: 86_400_000 },
+  ),
+} as const;
 
 export const lock = defineVerb({
   name: 'lock',
@@ -29,39 +51,65 @@ export const lock = defineVerb({
   details: [
     'Prints its key once it holds the lock. COMMAND gets the key in ETCD_LOCK_KEY and the revision in ETCD_LOCK_REV, and its',
     'exit code is returned. If the lock is lost, COMMAND is stopped, and the exit code is 75. A lock of the same NAME that is',
-    "held by etcdctl or one of etcd's client libraries blocks this one, and the reverse.",
+    "held by etcdctl or one of etcd's client libraries blocks this one, and the reverse. With --agent, it is the lock of",
+    '"consul lock" instead. The two kinds do not block each other.',
   ].join('\n'),
-  options: { ttl, grace },
-  async run({ args, values, session }) {
+  options,
+  async run(invocation) {
+    const { args, given, values, session } = invocation;
     const [name, ...command] = args;
     if (name === undefined) throw badArgs('lock takes a lock name argument and an optional command to execute');
-    const stay = await orExit(openLeaseSession(session, { ttlSeconds: values.ttl, lostMessage: 'session expired' }));
+    if (values.noWait && given.has('timeout')) throw badArgs('--no-wait cannot be combined with --timeout');
+    if (values.hold > 0 && command.length === 0) throw badArgs('--hold needs a command');
+    const waitMs = given.has('timeout')
+      ? values.timeout
+      : values.noWait || values.hold > 0
+        ? 0
+        : Number.POSITIVE_INFINITY;
+    const held = await take(invocation, { name, ttlSeconds: values.ttl, waitMs });
     try {
-      const { lease, signal } = stay;
-      const held = await orExit(acquireLock(session, { name: bytesOf(name), lease, signal }));
-      stay.dependOn(held.key, held.revision);
-      const hold = { session, held, stay };
-      if (command.length === 0) return await holdUntilOver(hold);
-      return await holdForCommand({ ...hold, name, graceMs: values.grace }, command);
+      if (command.length > 0)
+        return await holdForCommand({ session, held, name, graceMs: values.grace, holdMs: values.hold }, command);
+      await held.holdUntilInterrupt();
+      await held.unlock();
+      return 0;
     } finally {
-      await stay.close();
+      await held.close();
     }
   },
 });
 
-interface Hold {
-  readonly session: Session;
-  readonly held: HeldLock;
-  readonly stay: LeaseSession;
+/** Only the flag chooses the kind, so that one command line means the same lock for every user. */
+async function take({ given, session, values }: Invocation<typeof options>, wish: LockWish): Promise<JobLock> {
+  if (given.has('agent')) {
+    const address = attempt(() => parseEndpoint(values.agent));
+    if (address === undefined) throw badArgs('--agent: expected HOST:PORT, a URL or unix:///path');
+    if (/^[/.]*$/.test(wish.name)) throw badArgs('lock needs a name');
+    return takeConsulLock(session, session.openAgent!(address), wish);
+  }
+  try {
+    return await takeEtcdLock(session, wish);
+  } catch (error) {
+    const { cause, message } = error as Error;
+    // Scripts written for etcdctl name their endpoints, and expect only its messages.
+    const isShutOut = error instanceof StartError || isDenied(cause) || message.includes(noEndpointText);
+    if (isShutOut && !given.has('endpoints')) {
+      session.out.complain(
+        `Hint: "rollcall lock --agent ${defaultAgent}" needs no user of the cluster. It takes another lock, so use it on all hosts.`,
+      );
+    }
+    throw error;
+  }
 }
 
-interface CommandHold extends Hold {
+interface CommandHold {
+  readonly session: Session;
+  readonly held: JobLock;
   readonly name: string;
   readonly graceMs: number;
+  readonly holdMs: number;
 }
 
-/** The key is unique, so this variable identifies the command's processes. */
-const keyVariable = 'ETCD_LOCK_KEY';
 /** How often to check whether the stopped processes have ended. */
 const lookEveryMs = 50;
 
@@ -71,28 +119,29 @@ const lookEveryMs = 50;
  * exit code.
  */
 async function holdForCommand(
-  { session, held, stay, name, graceMs }: CommandHold,
+  { session, held, name, graceMs, holdMs }: CommandHold,
   argv: readonly string[],
 ): Promise<number> {
-  const key = held.key.toString();
-  if (stay.isLost()) throw stay.lostError;
-  const environment = { ...session.env, [keyVariable]: key, ETCD_LOCK_REV: String(held.revision) };
-  const command = startCommand(argv, environment);
+  if (held.isLost()) throw failure('session expired');
+  const holdEndMs = session.uptimeMs() + holdMs;
+  const command = startCommand(argv, { ...session.env, ...held.variables });
   session.relaySignals((signal) => command.signal(signal));
-  const hasEnded = await Promise.race([command.ended.then(() => true), stay.lost.then(() => false)]);
-  if (stay.isLost()) {
+  const hasEnded = await Promise.race([command.ended.then(() => true), held.lost.then(() => false)]);
+  if (held.isLost()) {
     if (!hasEnded) session.out.complain(`the lock ${name} is lost: stopping the command`);
-    await stopCommand(command, { session, key, graceMs });
+    await stopCommand(command, { session, mark: held.mark, graceMs });
     throw lockLost(name);
   }
-  const { failure, exitCode } = await command.ended;
-  if (failure === undefined) {
-    if (!(await orExit(held.unlock()))) throw lockLost(name);
+  const { failure: problem, exitCode } = await command.ended;
+  const leftMs = holdEndMs - session.uptimeMs();
+  const unlocked = leftMs > 0 ? held.unlockAfter(leftMs) : held.unlock();
+  if (problem === undefined) {
+    if (!(await unlocked)) throw lockLost(name);
     return 0;
   }
-  // Reports the command's failure; if the lock cannot be released now, it expires with the lease.
-  await held.unlock().catch(() => {});
-  throw new ExitError(exitCode, failure);
+  // Reports the command's failure; if the lock cannot be released now, it expires.
+  await unlocked.catch(() => {});
+  throw new ExitError(exitCode, problem);
 }
 
 function lockLost(name: string): ExitError {
@@ -101,7 +150,7 @@ function lockLost(name: string): ExitError {
 
 interface Stop {
   readonly session: Session;
-  readonly key: string;
+  readonly mark: JobLock['mark'];
   readonly graceMs: number;
 }
 
@@ -109,8 +158,8 @@ interface Stop {
  * Sends SIGTERM to the command and to all processes that it has started, and SIGKILL to those that
  * are left after the grace period.
  */
-async function stopCommand(command: RunningCommand, { session, key, graceMs }: Stop): Promise<void> {
-  const others = { name: keyVariable, value: key, except: command.pid };
+async function stopCommand(command: RunningCommand, { session, mark, graceMs }: Stop): Promise<void> {
+  const others = { ...mark, except: command.pid };
   const signalAll = (signal: NodeJS.Signals): void => {
     command.signal(signal);
     signalMarked(others, signal);
@@ -125,13 +174,4 @@ async function stopCommand(command: RunningCommand, { session, key, graceMs }: S
     return;
   signalAll('SIGKILL');
   await command.ended;
-}
-
-async function holdUntilOver({ session, held, stay }: Hold): Promise<number> {
-  const response = await askCluster(session, 'range', { key: held.key });
-  if (response.kvs.length === 0) throw new ExitError(exitCodes.error, 'lock lost on init');
-  showHolder(session, response);
-  if ((await stay.over) === 'lost') throw stay.lostError;
-  await orExit(held.unlock());
-  return 0;
 }

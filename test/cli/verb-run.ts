@@ -87,7 +87,9 @@ export function recordedEnvironment(options: VerbOptions = {}, input = new PassT
     restoreSnapshot: (request) => restoreSnapshot(request, { clock: realClock, log: silentLogger }),
     otherCommands: ['server'],
     findMachine: options.findMachine ?? (() => undefined),
-    ...(options.agent && { openAgent: () => openLocalAgent({ ...options.env, CONSUL_HTTP_ADDR: options.agent }) }),
+    ...(options.agent && {
+      openAgent: (named) => openLocalAgent({ ...options.env, CONSUL_HTTP_ADDR: options.agent }, named),
+    }),
   };
   return {
     environment,

@@ -28,6 +28,8 @@ export interface StatusOptions {
   readonly isPatient?: boolean;
   /** Whether the owner reports this error to operators, so that only the metric shows it. */
   readonly isReported?: (error: unknown) => boolean;
+  /** Whether the owner has logged this error, because the work that has failed is not retried. */
+  readonly isLogged?: (error: unknown) => boolean;
 }
 
 export class TaskStatus {
@@ -76,7 +78,7 @@ export class TaskStatus {
     const isSerious = failure.isLasting || !(isPatient || isOutage(failure));
     // Each kind of error is logged once, except for an outage that interrupts another failure.
     const isNews = this.#loggedCode === undefined || (this.#loggedCode !== failure.code && !isOutage(failure));
-    const isLogged = isSerious && isNews && !failure.isReported;
+    const isLogged = isSerious && isNews && !failure.isReported && !this.#options.isLogged?.(error);
     if (isLogged) this.#loggedCode = failure.code;
     const advice = adviceFor(failure);
     const details = { error: failure.error, ...fields, ...(advice && { advice }) };

@@ -76,6 +76,13 @@ export function shownNodeOf(instance: Pick<Instance, 'node' | 'address' | 'sourc
   return instance.sourceNode ?? nodeNameOf(instance);
 }
 
+/** `rack=r1` for each label, in order. */
+export function labelTexts(meta: Node['meta'] = {}): string[] {
+  return Object.entries(meta)
+    .map(([name, value]) => `${name}=${value}`)
+    .sort();
+}
+
 export type ParsedNode = { readonly node: Node } | { readonly problem: string };
 
 const problemsMax = 10;

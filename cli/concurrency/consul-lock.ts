@@ -1,0 +1,184 @@
+// Consul's lock for `lock --agent`, through the API of an agent. It is the lock that `consul lock NAME` takes: a session
+// holds the key `NAME/.lock`. agent/kv/DESIGN.md has the rules of sessions.
+
+import { once } from 'node:events';
+import { posix } from 'node:path';
+import * as v from 'valibot';
+import type { Timer } from '../../common/runtime/clock.ts';
+import { jsonAs } from '../../common/runtime/json-in.ts';
+import { sleep } from '../../common/runtime/wait.ts';
+import { apiEntries, entryTarget } from '../../registry/kv/api-entries.ts';
+import { keyBytes } from '../../registry/records/kv/kv-records.ts';
+import { failure } from '../exit-error.ts';
+import { bytesOf } from '../format/byte-text.ts';
+import type { AgentRequest, LocalAgent } from '../local-agent.ts';
+import type { Session } from '../session.ts';
+import { heldByOther, type JobLock, type LockWish } from './job-lock.ts';
+
+/** Consul's clients refuse to use a key with other flags as a lock. */
+const lockFlags = 0x2ddccbc058a50c18n;
+/** The limits of the API. */
+const ttlMsMin = 10_000;
+const lockDelayMsMax = 60_000;
+/** After a session has expired, nobody gets its lock for this time. Its holder uses a third to notice that. */
+const lockDelayMs = 15_000;
+const watchMs = 60_000;
+const answerMs = 5_000;
+const retryMs = 1_000;
+
+export async function takeConsulLock(session: Session, agent: LocalAgent, wish: LockWish): Promise<JobLock> {
+  const lock = new ConsulLock(session, agent, wish);
+  await lock.acquire().catch((error: unknown) => lock.close().then(() => Promise.reject(error)));
+  return lock;
+}
+
+class ConsulLock implements JobLock {
+  readonly lost: Promise<void>;
+  readonly #session: Session;
+  readonly #agent: LocalAgent;
+  readonly #wish: LockWish;
+  /** In latin1. */
+  readonly #key: string;
+  readonly #ttlMs: number;
+  readonly #loss = new AbortController();
+  readonly #interrupt = new AbortController();
+  readonly #closing = new AbortController();
+  #id = '';
+  /** In uptime: until then, nobody else can have the lock unless somebody ends the session. */
+  #safeUntilMs = 0;
+  #timer: Timer | undefined;
+
+  constructor(session: Session, agent: LocalAgent, wish: LockWish) {
+    [this.#session, this.#agent, this.#wish] = [session, agent, wish];
+    this.#key = posix.join(`/${bytesOf(wish.name).toString('latin1')}`, '.lock').slice(1);
+    this.#ttlMs = Math.max(ttlMsMin, wish.ttlSeconds * 1000);
+    this.lost = once(this.#loss.signal, 'abort').then(() => {});
+    session.onInterrupt(() => this.#interrupt.abort(failure('context canceled')));
+  }
+
+  get mark(): JobLock['mark'] {
+    return { name: 'CONSUL_LOCK_SESSION', value: this.#id };
+  }
+
+  get variables(): JobLock['variables'] {
+    return { CONSUL_LOCK_HELD: 'true', [this.mark.name]: this.#id };
+  }
+
+  isLost(): boolean {
+    return this.#loss.signal.aborted || this.#session.uptimeMs() >= this.#safeUntilMs;
+  }
+
+  async acquire(): Promise<void> {
+    const { clock, uptimeMs } = this.#session;
+    const [askedMs, endMs] = [uptimeMs(), clock.monotonicMs() + this.#wish.waitMs];
+    this.#id = await this.#createSession({ ttlMs: this.#ttlMs, delayMs: lockDelayMs });
+    this.#renewed(askedMs);
+    const signal = AbortSignal.any([this.#interrupt.signal, this.#loss.signal]);
+    for (let read = await this.#read(); ; ) {
+      const { entry, index } = read;
+      if (entry !== undefined && entry.flags !== lockFlags) throw failure(`the key ${entry.key} is not a lock`);
+      if (entry?.holder === undefined && (await this.#change({ acquire: this.#id }))) break;
+      const leftMs = endMs - clock.monotonicMs();
+      if (leftMs <= 0) throw heldByOther(this.#wish);
+      // The end of a lock delay changes no key.
+      const waitMs = Math.ceil(Math.min(leftMs, entry?.holder === undefined ? retryMs : watchMs));
+      read = await this.#read({ index, waitMs, signal }).catch(() => sleep(clock, retryMs).then(() => read));
+      signal.throwIfAborted();
+    }
+    void this.#watch();
+  }
+
+  async holdUntilInterrupt(): Promise<void> {
+    this.#session.out.write(`${keyBytes(this.#key)}\n`);
+    const over = AbortSignal.any([this.#interrupt.signal, this.#loss.signal]);
+    if (!over.aborted) await once(over, 'abort');
+    this.#loss.signal.throwIfAborted();
+  }
+
+  unlock(): Promise<boolean> {
+    return this.#change({ release: this.#id });
+  }
+
+  /** Passes the lock to a session that nobody renews. That ends after twice its TTL, or at once with a lock delay. */
+  async unlockAfter(ms: number): Promise<boolean> {
+    const isShort = ms <= lockDelayMsMax;
+    const heir = await this.#createSession(isShort ? { ttlMs: ttlMsMin, delayMs: ms } : { ttlMs: ms / 2, delayMs: 0 });
+    const step = (Verb: string, Session: string): object => ({
+      KV: { Verb, Session, Key: `${keyBytes(this.#key)}`, Flags: 0 },
+    });
+    // JSON.stringify cannot write a number of 64 bits.
+    const body = JSON.stringify([step('unlock', this.#id), step('lock', heir)]).replaceAll(
+      '"Flags":0}',
+      `"Flags":${lockFlags}}`,
+    );
+    await this.#put('/v1/txn', { body });
+    if (isShort) await this.#put(`/v1/session/destroy/${heir}`);
+    return true;
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort();
+    this.#timer?.cancel();
+    // A session that cannot be destroyed expires by itself.
+    if (this.#id !== '') await this.#put(`/v1/session/destroy/${this.#id}`).catch(() => {});
+  }
+
+  async #createSession({ delayMs, ttlMs }: Record<'delayMs' | 'ttlMs', number>): Promise<string> {
+    const times = { TTL: `${Math.ceil(ttlMs / 1000)}s`, LockDelay: `${Math.ceil(delayMs)}ms` };
+    const body = JSON.stringify({ Name: `rollcall lock ${this.#wish.name}`.slice(0, 200), NodeChecks: [], ...times });
+    const created = jsonAs(v.object({ ID: v.string() }), (await this.#put('/v1/session/create', { body })).text);
+    if (created === undefined) throw failure('--agent: this is not the API of an agent');
+    return created.ID;
+  }
+
+  /** `askedMs`: when the request was sent that the agent has confirmed. */
+  #renewed(askedMs: number): void {
+    this.#safeUntilMs = askedMs + this.#ttlMs + lockDelayMs / 3;
+    this.#renewAfter(this.#ttlMs / 3);
+  }
+
+  #renewAfter(pauseMs: number): void {
+    const { clock, uptimeMs } = this.#session;
+    if (this.#closing.signal.aborted) return;
+    this.#timer = clock.after(Math.max(0, Math.min(pauseMs, this.#safeUntilMs - uptimeMs())), () => {
+      if (this.isLost()) return this.#lose();
+      const askedMs = uptimeMs();
+      const timeoutMs = Math.ceil(Math.min(answerMs, this.#safeUntilMs - askedMs));
+      this.#put(`/v1/session/renew/${this.#id}`, { timeoutMs, signal: this.#closing.signal }).then(
+        ({ isFound }) => (isFound ? this.#renewed(askedMs) : this.#lose()),
+        () => this.#renewAfter(retryMs),
+      );
+    });
+  }
+
+  /** Notices that somebody has deleted the key, or ended the session. The renewals notice an agent that is away. */
+  async #watch(): Promise<void> {
+    const { signal } = this.#closing;
+    for (let index = 0; !signal.aborted; ) {
+      const read = await this.#read({ index, waitMs: watchMs, signal }).catch(() => undefined);
+      if (read !== undefined && read.entry?.holder?.session !== this.#id) return this.#lose();
+      index = read?.index ?? 0;
+      if (read === undefined && !signal.aborted) await sleep(this.#session.clock, retryMs);
+    }
+  }
+
+  #lose(): void {
+    this.#loss.abort(failure('session expired'));
+  }
+
+  async #read({ index = 0, waitMs = 0, signal }: { index?: number; waitMs?: number; signal?: AbortSignal } = {}) {
+    const target = entryTarget(this.#key, index === 0 ? {} : { index: String(index), wait: `${waitMs}ms` });
+    // The agent adds up to a sixteenth to a wait.
+    const answer = await this.#agent.request({ target, signal, timeoutMs: answerMs + Math.ceil(waitMs * 1.1) });
+    return { entry: apiEntries(answer.text).at(0), index: answer.index };
+  }
+
+  async #change(condition: Readonly<Record<string, string>>): Promise<boolean> {
+    const { text } = await this.#put(entryTarget(this.#key, { ...condition, flags: String(lockFlags) }));
+    return text.trim() === 'true';
+  }
+
+  #put(target: string, more: Partial<AgentRequest> = {}): ReturnType<LocalAgent['request']> {
+    return this.#agent.request({ method: 'PUT', target, timeoutMs: answerMs, ...more });
+  }
+}
