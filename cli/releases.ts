@@ -6,6 +6,7 @@ import { printableLine } from '../common/printable-text.ts';
 import { type ClientTls, readClientTls } from '../common/tls/client-tls.ts';
 import type { Member } from '../common/wire/api/generated/messages.ts';
 import type { LeaseRecord } from '../registry/records/leases/lease-record.ts';
+import { agentReleases } from '../registry/records/leases/lease-record.ts';
 import type { Session } from './session.ts';
 
 /** Older agents do not tell their release. */
@@ -42,9 +43,10 @@ export async function listedReleases(
   return facts.map((each) => each?.release && printableLine(each.release));
 }
 
-/** Sorted by name. After an upgrade, the lease of the last agent may still be there. */
+/** Sorted by name. */
 export function hostReleases(leases: readonly LeaseRecord[]): RunningRelease[] {
-  const agents = leases.filter(({ holder }) => holder === 'agent').sort((a, b) => a.since - b.since);
-  const newest = new Map(agents.map(({ node, release = oldHostRelease }) => [node, release]));
-  return [...newest.keys()].sort().map((name) => ({ kind: 'host', name, release: newest.get(name)! }));
+  const releases = agentReleases(leases);
+  return [...releases.keys()]
+    .sort()
+    .map((name) => ({ kind: 'host', name, release: releases.get(name) ?? oldHostRelease }));
 }

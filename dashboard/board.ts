@@ -10,7 +10,7 @@ import {
   knownServices,
   serviceHealth,
 } from '../registry/overview/health.ts';
-import { rejectedDefinitions } from '../registry/records/nodes/node.ts';
+import { labelTexts, type Node, rejectedDefinitions } from '../registry/records/nodes/node.ts';
 import { BoardParts } from './board-parts.ts';
 import type { NodeRow } from './messages.ts';
 
@@ -62,7 +62,8 @@ export class Board {
       }),
       this.#nodes.replaceAll(knownNodes(facts), change, {
         nameOf: ({ name }) => name,
-        versionOf: ({ address, gone, rejected }) => `${address} ${gone} ${rejected}`,
+        versionOf: ({ address, gone, isDrained, labels, rejected, zone }) =>
+          `${address} ${gone} ${isDrained} ${labels} ${rejected} ${zone}`,
         toJson: (node) => JSON.stringify(node),
       }),
     ];
@@ -85,9 +86,21 @@ export class Board {
 }
 
 function* knownNodes(facts: HealthFacts): Generator<NodeRow> {
-  for (const node of facts.catalog.nodes()) {
-    const [{ name, address }, rejected] = [node, rejectedDefinitions(node)];
-    yield { name, address, ...(rejected.length > 0 && { rejected }) };
+  const { catalog } = facts;
+  const rowOf = (name: string, { address = '', meta, zone }: Partial<Node> = {}): NodeRow => {
+    const labels = labelTexts(meta);
+    return {
+      name,
+      address,
+      ...(zone && { zone }),
+      ...(labels.length > 0 && { labels }),
+      ...(catalog.drains.hasNode(name) && { isDrained: true }),
+    };
+  };
+  for (const node of catalog.nodes()) {
+    const rejected = rejectedDefinitions(node);
+    yield { ...rowOf(node.name, node), ...(rejected.length > 0 && { rejected }) };
   }
-  for (const [name, end] of failedHosts(hostFactsOf(facts))) yield { name, address: '', gone: end?.atMs ?? 0 };
+  for (const [name, end] of failedHosts(hostFactsOf(facts)))
+    yield { ...rowOf(name, catalog.failed.node(name)), gone: end?.atMs ?? 0 };
 }

@@ -29,7 +29,8 @@ import { allowedActions, changeInstance, drainProgressOf, instanceVerbs, permitA
 import type { KeyPort } from './key-door.ts';
 import { addKeyRoutes } from './key-routes.ts';
 import type { Datacenters, Hello, ServiceDetails } from './messages.ts';
-import { toSeeKey, toSeeTraffic } from './page-needs.ts';
+import { changeNode, nodeExtras } from './node-actions.ts';
+import { toDrainNode, toSeeKey, toSeeTraffic } from './page-needs.ts';
 import { addPageRoutes } from './page-routes.ts';
 import { leasesOf, serviceDetails, whyUnchangeable } from './service-details.ts';
 import { changeSplit, maySplit } from './split-change.ts';
@@ -191,6 +192,24 @@ export function addDashboardRoutes(router: Routes, options: DashboardRoutesOptio
         const refusal = whyUnchangeable(dashboard.registry.catalog, { verb, ...subject });
         if (refusal !== undefined) throw new ApiError(Status.FAILED_PRECONDITION, refusal);
         await changeInstance(caller, { verb, ...subject, by: caller.name, writer, nowMs: clock.wallMs(), permit });
+        return {};
+      }),
+  );
+  router.get('/ui/data/nodes', overview, (context) =>
+    show(context, (view, caller) => nodeExtras(caller, readerOf(view, caller))),
+  );
+  router.post(
+    '/ui/data/node/:verb',
+    writes(() => [toDrainNode()]),
+    (context) =>
+      show(context, async (dashboard, caller) => {
+        refuseRemote(dashboard);
+        const action = {
+          verb: context.params.verb ?? '',
+          node: String(context.query.node),
+          writer: dashboard.hello.name,
+        };
+        await changeNode(caller, dashboard.registry.catalog, { ...action, nowMs: clock.wallMs() });
         return {};
       }),
   );

@@ -207,7 +207,7 @@ export class Dashboard implements PageSource {
     this.#shownVacancies = vacancies;
     this.#age = age;
     if (freshness !== this.#freshness) this.#board.touch();
-    if (hasHistory) {
+    if (hasHistory || (isDue && this.#timeline !== undefined)) {
       this.#timeline = timelineOf(this.journal.entries(), nowMs);
       this.#timelineChange = this.#board.touch();
     }

@@ -21,6 +21,18 @@ export interface NodeRow {
   readonly gone?: number;
   /** The problems of its definitions; absent if it has none. */
   readonly rejected?: readonly string[];
+  readonly zone?: string;
+  /** `rack=r1`; absent if it has none. */
+  readonly labels?: readonly string[];
+  readonly isDrained?: true;
+}
+
+/** What the view Nodes reads besides the rows. */
+export interface NodeExtras {
+  /** Pairs of a node and the release of its agent. */
+  readonly releases: readonly (readonly [string, string])[];
+  /** Whether this client may drain some node. */
+  readonly mayDrain: boolean;
 }
 
 export interface ZoneFacts {

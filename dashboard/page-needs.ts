@@ -4,6 +4,7 @@
 import { type Need, toRead, toReadAll, toWrite, wholeCatalog } from '../access/acl/rights.ts';
 import { keyLabel } from '../access/acl/route-needs.ts';
 import { denialRecords, labelledKinds } from '../registry/records/access/acl-records.ts';
+import { nodeDrainRecords } from '../registry/records/drains/drained-instances.ts';
 import { entryName } from '../registry/records/key-owner.ts';
 import { eventRecords } from '../registry/records/kv/kv-records.ts';
 import { kindOf, ownPrefixes } from '../registry/records/record-kinds.ts';
@@ -42,6 +43,14 @@ export function toSeeAnyBelow(prefix: Buffer): Need {
 export function toChangeInstance(service: string, key: string | Buffer, below?: 'any'): Need {
   const stored = { level: 'write', key: Buffer.from(key).toString('latin1'), ...(below && { below }) } as const;
   return { ...toWrite('service', service), stored };
+}
+
+/** Without a name: to drain some node. */
+export function toDrainNode(node?: string): Need {
+  const stored = { level: 'write', key: nodeDrainRecords.key(node) } as const;
+  return node === undefined
+    ? { ...toWrite('node'), isAny: true, stored: { ...stored, below: 'any' } }
+    : { ...toWrite('node', node), stored };
 }
 
 /** Proxies report their traffic only while a key asks them to. */

@@ -2,6 +2,7 @@
 // here; for those that we have under another name, the warning says which.
 
 const acls = '"rollcall acl import", "rollcall acl enable" and --acl-default-token-file';
+const joining = '--join with a token of "rollcall join-token create", or --endpoints for a cluster without tokens';
 const ofDns = (flag: string): string => `${flag} of "rollcall dns"`;
 
 const counterparts: Readonly<Record<string, string>> = {
@@ -41,10 +42,10 @@ const counterparts: Readonly<Record<string, string>> = {
   node_name: '--node',
   ports: `--http-addr, --https-addr, and ${ofDns('--listen')}`,
   recursors: ofDns('--recursor'),
-  retry_join: '--endpoints',
+  retry_join: joining,
   retry_join_wan: '"rollcall datacenter add"',
   server: '"rollcall server"',
-  start_join: '--endpoints',
+  start_join: joining,
   telemetry: '/metrics or /v1/agent/metrics, which are always on',
   tls: '--cacert, --cert and --key, and --cert-file and --key-file',
   ui: '/ui, which is always on',

@@ -5,7 +5,6 @@ import type { ServerFacts } from '../../common/client/server-facts.ts';
 import { certificateEndMetric, certificateStartMetric } from '../../common/metrics/certificate-metrics.ts';
 import { firstNames } from '../../common/printable-text.ts';
 import type { Validity } from '../../common/tls/validity.ts';
-import { scriptWords, type Wording } from '../../registry/records/names/wording.ts';
 import { timeText } from '../format/wall-time.ts';
 import { oldHostRelease, type RunningRelease } from '../releases.ts';
 import { certificateFinding, servedValidity } from './cluster-findings.ts';
@@ -54,11 +53,7 @@ function certificatesOf({ facts, isEndpoint, member, text }: MemberReport): { na
 }
 
 /** Empty if no member tells, as on an etcd. */
-export function backupFindings(
-  members: readonly MemberMetrics[],
-  nowMs: number,
-  words: Wording = scriptWords,
-): Finding[] {
+export function backupFindings(members: readonly MemberMetrics[], nowMs: number): Finding[] {
   const known = members.flatMap(({ member, text }) =>
     samplesOf(text, 'rollcall_last_backup_timestamp_seconds').map(({ value }) => ({ member, atMs: value * 1000 })),
   );
@@ -66,7 +61,7 @@ export function backupFindings(
   if (newest === undefined) return [];
   const isNone = newest.atMs === 0;
   const text = isNone
-    ? words('no member has sent one')
+    ? 'no backup of this cluster is known: no member has sent one'
     : `member ${newest.member} sent the last one at ${timeText(newest.atMs)}`;
   if (!isNone && nowMs - newest.atMs <= backupAgeMsMax) return [ok('backups', text)];
   const silent = members.filter(({ member }) => !known.some((it) => it.member === member)).map(({ member }) => member);

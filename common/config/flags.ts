@@ -157,6 +157,9 @@ const formatFlags: readonly string[] = ['o', 'ojson', 'output', 'format'];
 
 function flagHint(word: string, { long }: Lookup): string {
   if (formatFlags.includes(word) && long.has('write-out')) return '; -w chooses the format, as in -w json';
+  // The README begins with `rollcall dev`, which takes only ports.
+  const httpPort = ['proxy-http-listen', 'http-listen'].find((name) => word === 'services-port' && long.has(name));
+  if (httpPort !== undefined) return `; that is a flag of "rollcall dev", and here it is --${httpPort} 127.0.0.1:PORT`;
   // The roles name some settings alike, such as --listen and --listen-addr.
   const longer = [...long.keys()].filter((known) => word !== '' && known.startsWith(`${word}-`));
   const nearest =

@@ -1,5 +1,5 @@
-// Which part of the graph of use is drawn: all of it if that stays readable, or the nearest neighbors
-// of one node. The choice does not depend on health, so a failure moves nothing. Pure.
+// Which part of the graph of use is drawn: who calls whom if that stays readable, or all that is known about the
+// nearest neighbors of one node. The choice does not depend on health, so a failure moves nothing. Pure.
 
 import type { Drawing, MapEdge } from './usage-messages.ts';
 import type { UseGraph } from './use-graph.ts';
@@ -12,19 +12,29 @@ const stepNodesMax = 10;
 const callerStepsMax = 4;
 /** Groups of hosts on which the chosen service runs. */
 const ownGroupsMax = 3;
-/** In a crowded map, a group with more services than this is drawn without its ties to them. */
-const tiedServicesMax = 4;
 
-/** Undefined if it is too large. Nodes without edges are left out. */
+/**
+ * Only who calls whom: no hosts of a service, no intentions, and no times. Hosts that run a single service are drawn
+ * as that service. Undefined if it is too large. Nodes without edges are left out.
+ */
 export function wholeDrawing(graph: UseGraph): Drawing | undefined {
-  const isCrowded = graph.edgeCount > drawnEdgesMax;
-  const edges: MapEdge[] = [];
-  for (const edge of graph.edges()) {
-    if (isCrowded && edge.kind === 'runs' && graph.to(edge.to).length > tiedServicesMax) continue;
-    if (edges.push(edge) > drawnEdgesMax) return undefined;
+  const edges = new Map<string, MapEdge>();
+  for (const { from: caller, kind, to } of graph.edges()) {
+    if (kind !== 'calls' && kind !== 'asks') continue;
+    const services = kind === 'asks' ? graph.to(caller).map((tie) => tie.from) : [];
+    const from = services.length === 1 ? services[0]! : caller;
+    // A service of these hosts is known to call it, and has an arrow.
+    const isExplained = services.some((service) => graph.hasCall(service, to));
+    if (from !== to && !isExplained)
+      edges.set(
+        `${from}
+${to}`,
+        { from, to, kind, isInUse: true },
+      );
+    if (edges.size > drawnEdgesMax) return undefined;
   }
-  const ids = new Set(edges.flatMap(({ from, to }) => [from, to]));
-  return ids.size > drawnNodesMax ? undefined : drawingOf(graph, ids, edges, graph.edgeCount);
+  const ids = new Set([...edges.values()].flatMap(({ from, to }) => [from, to]));
+  return ids.size > drawnNodesMax ? undefined : drawingOf(graph, ids, [...edges.values()], edges.size);
 }
 
 /** What leads to the node, and what it uses directly. */

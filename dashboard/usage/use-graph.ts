@@ -88,8 +88,10 @@ export class UseGraph {
     for (const edges of this.#outgoing.values()) yield* edges;
   }
 
-  get edgeCount(): number {
-    return this.#edgeCount;
+  /** Whether there is evidence that one service calls the other. */
+  hasCall(from: string, to: string): boolean {
+    return this.#calls.has(`${from}
+${to}`);
   }
 
   /** Edges of larger groups come first. */

@@ -275,6 +275,8 @@ export class Catalog implements Versioned {
       if (this.drains.owns(kv.key)) {
         const targets = this.drains.change(kv, type === EventEventType.PUT);
         for (const target of targets) this.#entries.amendAgain(target, kv.modRevision);
+        // A drained node need not have instances.
+        if (targets.some((target) => 'node' in target)) this.changes.touchPart('nodes', kv.modRevision);
       } else if (type === EventEventType.PUT) {
         this.#put(layout, kv);
       } else {

@@ -9,12 +9,15 @@ import type { InstanceState } from './instance-state.ts';
 import type { ProxyErrors, ServiceRow, Timeline } from './rows.ts';
 import { type Judged, judgedEntry, judgedRow } from './service-row.ts';
 
-/** The time slider covers a day, in parts of 15 minutes. */
-const partMs = 900_000;
+/** The time slider covers the journal, but at most a day. */
+const spanMsMax = 86_400_000;
 const partsCount = 96;
+const partMsMin = 1_000;
 
-export function timelineOf(entries: Iterable<JournalEntry>, nowMs: number): Timeline {
-  const startMs = (Math.floor(nowMs / partMs) + 1 - partsCount) * partMs;
+export function timelineOf(entries: readonly JournalEntry[], nowMs: number): Timeline {
+  const firstMs = entries.reduce((first, { atMs }) => Math.min(first, atMs), nowMs);
+  const startMs = Math.max(firstMs, nowMs - spanMsMax);
+  const partMs = Math.max(partMsMin, Math.floor((nowMs - startMs) / partsCount) + 1);
   const events = Array.from({ length: partsCount }, () => 0);
   const failures = [...events];
   for (const entry of entries) {

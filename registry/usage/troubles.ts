@@ -112,9 +112,12 @@ function textOf(
   trouble: Omit<Trouble, keyof ReportedInstance | 'hosts' | 'text'> & Pick<Trouble, 'failed' | 'requests'>,
 ): string {
   const { avoidedBy, failed, isSample, kind, portName, requests, seenBy, usedBy } = trouble;
-  const who = `${seenBy} of ${usedBy} ${usedBy === 1 ? 'host' : 'hosts'} ${seenBy === 1 ? 'sees' : 'see'} errors`;
+  const who =
+    usedBy === 1 && seenBy === 1 && !isSample
+      ? 'the only host that calls it sees errors'
+      : `${seenBy} of ${usedBy} ${usedBy === 1 ? 'host' : 'hosts'} ${seenBy === 1 ? 'sees' : 'see'} errors`;
   const share = kind === 'frozen' || failed === 0 ? '' : `${Math.round((100 * failed) / requests)} % `;
-  const avoided = avoidedBy === 0 ? '' : `; ${avoidedBy} ${avoidedBy === 1 ? 'avoids' : 'avoid'} it`;
+  const avoided = avoidedBy === 0 ? '' : `; ${avoidedBy} ${avoidedBy === 1 ? 'proxy avoids' : 'proxies avoid'} it`;
   const port = portName === undefined ? '' : ` at the port ${portName}`;
   const sample = share !== '' && failed < requests && requests < reliableRequestsMin ? ` in ${requests} requests` : '';
   return `${isSample ? 'at least ' : ''}${who}: ${share}${kindTexts[kind]}${port}${sample}${avoided}`;

@@ -287,7 +287,7 @@ test('a row has the errors that proxies see at its available instances, while a 
     JSON.stringify({ name: 'proxy on host-b', revision: 1, complaints }),
   );
   await clock.runFor(1_000);
-  t.deepEqual(errors(), [{ index: 1, since: 7, text: '1 of 1 host sees errors: 52 % 5xx' }]);
+  t.deepEqual(errors(), [{ index: 1, since: 7, text: 'the only host that calls it sees errors: 52 % 5xx' }]);
   registry.put('services/web/web-2', '{"address":"127.0.0.1","port":80,"status":"critical"}');
   await clock.runFor(1_000);
   t.is(errors(), undefined);

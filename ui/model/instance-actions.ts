@@ -98,3 +98,11 @@ function removal(service: string, { id, slot }: Subject): InstanceAction {
     isFinal: true,
   };
 }
+
+/** The same for all instances of a node, also for those that it registers later. */
+export function nodeAction(node: string, isDrained: boolean): InstanceAction {
+  const path = `data/node/${isDrained ? 'resume' : 'drain'}?${new URLSearchParams({ node })}`;
+  return isDrained
+    ? { name: 'Undo the drain', confirm: 'Put all its instances back', method: 'POST', path, isUndo: true }
+    : { name: 'Drain', confirm: `Drain all instances on ${node}`, method: 'POST', path };
+}

@@ -21,6 +21,9 @@ export interface NodeMatrix {
     readonly goneMs: number | undefined;
     /** Named by instances only: no agent has registered it. */
     readonly hasAgent: boolean;
+    readonly zone: string;
+    readonly labels: readonly string[];
+    readonly isDrained: boolean;
     readonly answered: number;
     readonly total: number;
     /** By the label of the service, a letter for each instance. */
@@ -53,6 +56,9 @@ export function nodeMatrix({ services, nodes }: Pick<Overview, 'services' | 'nod
       address: node?.address ?? '',
       goneMs: node?.gone,
       hasAgent: node !== undefined,
+      zone: node?.zone ?? '',
+      labels: node?.labels ?? [],
+      isDrained: node?.isDrained === true,
       answered,
       total: letters.length,
       cells,
@@ -70,6 +76,17 @@ export function nodeMatrix({ services, nodes }: Pick<Overview, 'services' | 'nod
     isRestOk: next === undefined || conditionRank(rowCondition(next)) >= conditionRank('ok'),
     rows,
   };
+}
+
+/** Each word must occur in the name, address, zone, release or state of the node, or in one of its labels or services. */
+export function matchesNode(row: NodeMatrix['rows'][number], release: string, search: string): boolean {
+  const { address, cells, goneMs, isDrained, labels, name, zone } = row;
+  const states = [goneMs !== undefined && 'failed', isDrained && 'drained'].filter(Boolean);
+  const text = [name, address, zone, release, ...labels, ...states, ...cells.keys()].join(' ').toLowerCase();
+  return search
+    .toLowerCase()
+    .split(/\s+/)
+    .every((word) => text.includes(word));
 }
 
 /** The worst state of a cell, and how many have it: `1/2`, `2` if all do, empty for one instance. */

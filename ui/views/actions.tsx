@@ -1,6 +1,7 @@
 // Buttons that take an instance out of the answers, or the commands that do so on its host. Each
 // change is confirmed first.
 
+import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { InstanceDetails, ServiceDetails } from '../../dashboard/messages.ts';
 import { ask } from '../browser/server.ts';
@@ -17,6 +18,30 @@ export interface ActionsProps {
 }
 
 export function Actions({ service, instance, may }: ActionsProps) {
+  if (hello.value === undefined) return null;
+  const { actions, commands } = possibilities(hello.value, service, instance, agentAccess.value, may);
+  if (actions.length + commands.length === 0) return null;
+  return (
+    <ConfirmedActions actions={actions}>
+      {commands.length === 0 ? null : (
+        <details>
+          <summary>Maintenance or removal: on {line(instance.node)}</summary>
+          <p class="note">The page of that host has buttons for both. {agentCommandNote(agentAccess.value)}</p>
+          {commands.map((command) => (
+            <Command key={command} text={command} />
+          ))}
+        </details>
+      )}
+    </ConfirmedActions>
+  );
+}
+
+interface ConfirmedActionsProps {
+  readonly actions: readonly InstanceAction[];
+  readonly children?: ComponentChildren;
+}
+
+export function ConfirmedActions({ actions, children }: ConfirmedActionsProps) {
   const [chosen, choose] = useState<InstanceAction | undefined>(undefined);
   const [problem, setProblem] = useState('');
   const box = useRef<HTMLDivElement>(null);
@@ -27,9 +52,6 @@ export function Actions({ service, instance, may }: ActionsProps) {
     if (document.activeElement !== document.body || !hasChosen.current) return;
     box.current?.querySelector<HTMLElement>(chosen?.isFinal ? '[type="button"]' : 'input, button')?.focus();
   }, [chosen]);
-  if (hello.value === undefined) return null;
-  const { actions, commands } = possibilities(hello.value, service, instance, agentAccess.value, may);
-  if (actions.length + commands.length === 0) return null;
   const run = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
     const reason = new FormData(event.currentTarget as HTMLFormElement).get('reason');
@@ -68,15 +90,7 @@ export function Actions({ service, instance, may }: ActionsProps) {
           {line(problem)}
         </p>
       )}
-      {commands.length === 0 ? null : (
-        <details>
-          <summary>Maintenance or removal: on {line(instance.node)}</summary>
-          <p class="note">The page of that host has buttons for both. {agentCommandNote(agentAccess.value)}</p>
-          {commands.map((command) => (
-            <Command key={command} text={command} />
-          ))}
-        </details>
-      )}
+      {children}
     </div>
   );
 }

@@ -143,24 +143,27 @@ function Badge({
 
 const legend = [
   ['calls', 'the service uses it'],
-  ['asks', 'something on these hosts uses it'],
+  ['asks', 'something on its hosts uses it'],
   ['runs', 'runs on these hosts'],
   ['calls idle', 'not in use now'],
 ] as const;
 
 export function Legend({ edges }: Pick<Drawing, 'edges'>): JSX.Element {
-  const admissions = edges.some(({ admission }) => admission) ? (Object.keys(badgeSigns) as Admission[]) : [];
+  const drawn = new Set(edges.flatMap(({ admission, isInUse, kind }) => [kind, admission, !isInUse && 'calls idle']));
+  const admissions = (Object.keys(badgeSigns) as Admission[]).filter((admission) => drawn.has(admission));
   return (
     <ul class="legend" aria-label="Legend">
-      {legend.map(([kind, text]) => (
-        <li key={kind}>
-          <svg aria-hidden="true" width="30" height="8" class={`edge ${kind}`}>
-            <path d="M0 4H28" />
-            {kind === 'runs' ? null : <path class="head" d="M30 4l-7-3.5v7z" />}
-          </svg>
-          {text}
-        </li>
-      ))}
+      {legend
+        .filter(([kind]) => drawn.has(kind))
+        .map(([kind, text]) => (
+          <li key={kind}>
+            <svg aria-hidden="true" width="30" height="8" class={`edge ${kind}`}>
+              <path d="M0 4H28" />
+              {kind === 'runs' ? null : <path class="head" d="M30 4l-7-3.5v7z" />}
+            </svg>
+            {text}
+          </li>
+        ))}
       {admissions.map((admission) => (
         <li key={admission}>
           <svg aria-hidden="true" width="36" height="16" class={`edge ${admission}`}>

@@ -1,17 +1,28 @@
-// One node: its instances, worst first, each with the way to its service.
+// One node: its facts, its drain, and its instances, worst first, each with the way to its service.
 
 import { shellWord } from '../../common/shell-word.ts';
 import { flags, nodes, nowMs, past, place, shownServices } from '../browser/state.ts';
+import { nodeAction } from '../model/instance-actions.ts';
 import { nodeInstances } from '../model/node-matrix.ts';
 import { hashOf } from '../model/place.ts';
 import { line } from '../model/shown-text.ts';
 import { exactText } from '../model/time-text.ts';
+import { ConfirmedActions } from './actions.tsx';
 import { Command } from './command.tsx';
 import { StateWord } from './marks.tsx';
+import { useNodeExtras } from './nodes.tsx';
 
 export function NodeDetails() {
   const { item } = place.value;
-  const goneMs = past.value === undefined ? nodes.value.get(item)?.gone : undefined;
+  const node = past.value === undefined ? nodes.value.get(item) : undefined;
+  const goneMs = node?.gone;
+  const { mayDrain, releases } = useNodeExtras();
+  const facts = {
+    Address: node?.address,
+    Zone: node?.zone,
+    Release: releases.get(item),
+    Labels: node?.labels?.join(' '),
+  };
   const isKnown = past.value !== undefined || nodes.value.has(item);
   const instances = nodeInstances(shownServices.value, item);
   return (
@@ -24,13 +35,25 @@ export function NodeDetails() {
           Close
         </a>
       </header>
+      <dl class="node-facts">
+        {Object.entries(facts).map(([name, text]) =>
+          text ? (
+            <div key={name}>
+              <dt>{name}</dt>
+              <dd>
+                <bdi>{line(text)}</bdi>
+              </dd>
+            </div>
+          ) : null,
+        )}
+      </dl>
       {goneMs === undefined ? null : (
         <p class="note wrong">
           Its agent has been unreachable since {exactText(goneMs, nowMs.value)}. See whether the host runs, and whether
           its agent reaches the cluster.
         </p>
       )}
-      {(past.value === undefined ? nodes.value.get(item)?.rejected : undefined)?.map((text) => (
+      {node?.rejected?.map((text) => (
         <p key={text} class="note wrong">
           Rejected definition: <bdi>{line(text)}</bdi>
         </p>
@@ -49,9 +72,13 @@ export function NodeDetails() {
           </li>
         ))}
       </ol>
-      {instances.length === 0 || goneMs !== undefined || past.value !== undefined ? null : (
+      {past.value !== undefined || (node === undefined && instances.length === 0) ? null : (
         <>
-          <h3>Drain it, for example to restart the host</h3>
+          <h3>{node?.isDrained ? 'It is drained' : 'Drain it, for example to restart the host'}</h3>
+          {mayDrain && node ? (
+            <ConfirmedActions key={item} actions={[nodeAction(item, node.isDrained === true)]} />
+          ) : null}
+          <p class="note">This command drains it, and waits until no client gets its instances:</p>
           <Command text={`rollcall node drain ${shellWord(item)}${flags.value}`} />
         </>
       )}

@@ -1,4 +1,4 @@
-// The last day as a slider: how much happened when, and the page as it was at any of these times.
+// The history of up to a day as a slider: how much happened when, and the page as it was at any of these times.
 
 import { chosenMs, goTo, isPastAwaited, nowMs, pastProblem, timeline } from '../browser/state.ts';
 import { clockText, fieldText, lastTimeAt } from '../model/time-text.ts';
@@ -10,28 +10,34 @@ const failure = { y: 24, height: 4 };
 
 export function TimeSlider() {
   if (timeline.value === undefined) return null;
-  const { startMs } = timeline.value;
+  const { events, partMs, startMs } = timeline.value;
   const endMs = nowMs.value;
+  // The bars end where the timeline was made, and time goes on.
+  const width = Math.max(events.findLastIndex(Boolean) + 1, (endMs - startMs) / partMs, 1) * barWidth;
   const atMs = chosenMs.value ?? endMs;
+  const stepMs = endMs - startMs < 3_600_000 ? 1_000 : 10_000;
   return (
     <div class="time-slider">
-      <Bars />
+      <svg aria-hidden="true" preserveAspectRatio="none" viewBox={`0 0 ${width} ${failure.y + failure.height}`}>
+        <rect class="base" width={width} y={barHeight} height="1" />
+        <Bars />
+      </svg>
       <input
         type="range"
         aria-label="Time"
         aria-valuetext={chosenMs.value === undefined ? 'now' : clockText(atMs, endMs)}
         min={startMs}
         max={endMs}
-        step={10_000}
+        step={stepMs}
         value={atMs}
         onInput={(event) => {
           const chosen = event.currentTarget.valueAsNumber;
-          goTo(endMs - chosen < 15_000 ? undefined : chosen);
+          goTo(endMs - chosen < 1.5 * stepMs ? undefined : chosen);
         }}
       />
       <p>
         <span>{clockText(startMs, endMs)}</span>
-        <span class="legend">Events of the last day; failures are marked below the line</span>
+        <span class="legend">Events; failures are marked below the line</span>
         {isPastAwaited.value ? <span class="awaited">Reading {clockText(atMs, endMs)}…</span> : null}
         <TimeField atMs={chosenMs.value} nowMs={endMs} />
         {pastProblem.value === '' ? null : (
@@ -79,12 +85,10 @@ function Bars() {
   const { startMs, partMs, events, failures } = timeline.value;
   const most = Math.max(1, ...events);
   // One busy moment must not hide all others.
-  const width = events.length * barWidth;
   const heightOf = (count: number): number =>
     count === 0 ? 0 : Math.max(2, (barHeight * Math.log1p(count)) / Math.log1p(most));
   return (
-    <svg aria-hidden="true" preserveAspectRatio="none" viewBox={`0 0 ${width} ${failure.y + failure.height}`}>
-      <rect class="base" width={width} y={barHeight} height="1" />
+    <g>
       {events.map((count, part) => {
         const place = { x: part * barWidth + 1, width: barWidth - 2 };
         const hasFailed = failures[part] !== 0;
@@ -95,6 +99,6 @@ function Bars() {
           </g>
         );
       })}
-    </svg>
+    </g>
   );
 }

@@ -51,6 +51,10 @@ export class DrainMarks {
     return hasPrefix(key, this.#ofInstances) || hasPrefix(key, this.#ofNodes);
   }
 
+  hasNode(name: string): boolean {
+    return this.#nodes.has(name);
+  }
+
   /** The marks of instances. */
   all(): Iterable<DrainMark> {
     return this.#instances.values();

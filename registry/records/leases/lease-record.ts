@@ -96,3 +96,9 @@ export async function sayGoodbye(service: Service, node: string, leaseId: bigint
   const name = leaseRecords.nameOf(leaseRecordKey(node, leaseId));
   await leaseRecords.delete(storeWithin(service, timeoutMs), name).catch(() => {});
 }
+
+/** By node; undefined for an agent that does not tell. After an upgrade, the lease of the last agent may still be there. */
+export function agentReleases(leases: readonly LeaseRecord[]): ReadonlyMap<string, string | undefined> {
+  const agents = leases.filter(({ holder }) => holder === 'agent').sort((a, b) => a.since - b.since);
+  return new Map(agents.map(({ node, release }) => [node, release]));
+}

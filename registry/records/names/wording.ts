@@ -16,7 +16,6 @@ const inManual = {
   'its agent went silent': 'its agent became unreachable',
   gone: { instance: 'expired', failedNode: 'failed', leftNode: 'left' },
   'enough is N passing': 'clients use the first of these that has N or more passing instances',
-  'no member has sent one': 'no backup of this cluster is known',
   'gone since': 'expired at',
   'gone in the last day': 'expired or deregistered in the last day',
   'has been gone since': { instance: 'has not been registered since', failedNode: 'failed at', leftNode: 'left at' },

@@ -28,7 +28,10 @@ test('the newest backup of all members counts, and an etcd has no finding', (t) 
   const silent = { member: 'c', text: '' };
   t.regex(lines(backupFindings([member('a', 1), member('b', 9), silent], 10 * dayMs)), /^ok: member b sent/);
   t.regex(lines(backupFindings([member('a', 0), member('b', 7), silent], 10 * dayMs)), /^warning: member b .*of c$/);
-  t.is(lines(backupFindings([member('a', 0)], dayMs)), 'warning: no member has sent one');
+  t.is(
+    lines(backupFindings([member('a', 0)], dayMs)),
+    'warning: no backup of this cluster is known: no member has sent one',
+  );
   t.deepEqual(backupFindings([silent], dayMs), []);
 });
 
@@ -113,7 +116,7 @@ test('doctor, metrics and lists show the certificates, the last backup and the r
   t.true((await output('member', 'list', '--releases')).endsWith(`, false, ${productVersion}\n`));
   t.is(await doctor('releases'), `ok: only one is in use: ${productVersion}`);
 
-  t.is(await doctor('backups'), 'warning: no member has sent one');
+  t.is(await doctor('backups'), 'warning: no backup of this cluster is known: no member has sent one');
   await output('snapshot', 'save', path('backup.db'));
   await server.end('SIGKILL');
   await startRollcall(t, args);

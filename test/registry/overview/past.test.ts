@@ -6,7 +6,7 @@ import { journalEntry } from '../../../registry/records/journal/journal-entry.ts
 
 test('the past has the errors that proxies reported then', (t) => {
   const subject = { service: 'web', name: 'web-1', slot: 'web-1', node: 'host-1' };
-  const text = '1 of 1 host sees errors: 52 % 5xx';
+  const text = 'the only host that calls it sees errors: 52 % 5xx';
   const passing = { status: 'passing', isServing: true } as const;
   const entries = [
     journalEntry({ ...subject, atMs: 10, kind: 'instance', event: 'registered', after: passing }),

@@ -109,7 +109,7 @@ test('an instance that hangs is reported where it is registered, although its cl
   const text = await outputWith(
     here,
     'explain web',
-    /web-2 at [^\n]+\n[^\n]+\n {2}passing, but 1 of 1 host sees errors: 100 %/,
+    /web-2 at [^\n]+\n[^\n]+\n {2}passing, but the only host that calls it sees errors: 100 %/,
   );
   t.regex(text, /seen by far \(dc2\)/);
   t.regex(await here.ok('service callers web'), /\nfar \(dc2\) +- +- +proxy +any +dc1/);

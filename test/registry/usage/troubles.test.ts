@@ -32,7 +32,7 @@ test('a canary that fails for three of four hosts is reported within 15 s, and i
   await send(15_000, failsWith(0.5, 3));
   t.regex(
     (await world.troubles()).join(),
-    /^canary: 3 of 4 hosts see errors: [3-7]\d % 5xx in \d\d requests(; 1 avoids it)?$/,
+    /^canary: 3 of 4 hosts see errors: [3-7]\d % 5xx in \d\d requests(; 1 proxy avoids it)?$/,
   );
   t.like(world.errorEntries(), [{ event: 'errors', service: 'web', name: 'canary', actor: 'proxy on h1, h2, h3' }]);
   await send(minute);
@@ -49,14 +49,16 @@ test('the report of one host takes no instance away from another', async (t) => 
     served += Number(id === 'canary' && host === 1);
     return failsWith(1, 1)(id, host);
   });
-  t.deepEqual(await world.troubles(), ['canary: 1 of 2 hosts sees errors: 100 % 5xx; 1 avoids it']);
+  t.deepEqual(await world.troubles(), ['canary: 1 of 2 hosts sees errors: 100 % 5xx; 1 proxy avoids it']);
   t.is(served, 100);
 });
 
 test('an instance that refuses connections is reported as avoided, until its check fails', async (t) => {
   const { send, world } = await canary(1);
   await send(15_000, (id) => (id === 'canary' ? 0 : 200));
-  t.deepEqual(await world.troubles(), ['canary: 1 of 1 host sees errors: 100 % failed connections; 1 avoids it']);
+  t.deepEqual(await world.troubles(), [
+    'canary: the only host that calls it sees errors: 100 % failed connections; 1 proxy avoids it',
+  ]);
   world.register('web', 'canary', { status: 'critical' });
   await send(10_000);
   t.deepEqual(await world.troubles(), []);
@@ -82,7 +84,9 @@ async function overdueAt(waitsAt: RegExp, end: 'abandoned' | 'succeeded', earlie
 
 test('an instance that hangs is reported, whether its clients wait or give up', async (t) => {
   for (const end of ['abandoned', 'succeeded'] as const) {
-    t.deepEqual(await overdueAt(/canary/, end), ['canary: 1 of 1 host sees errors: 100 % without a response']);
+    t.deepEqual(await overdueAt(/canary/, end), [
+      'canary: the only host that calls it sees errors: 100 % without a response',
+    ]);
   }
 });
 
@@ -99,7 +103,7 @@ test('errors at a named port say so', async (t) => {
   ];
   world.register('web', 'canary', { ports });
   await world.repeat(15_000, 100, () => hosts[0]!.request({ ...web, portName: 'admin' }, () => 500));
-  t.deepEqual(await world.troubles(), ['canary: 1 of 1 host sees errors: 100 % 5xx at the port admin']);
+  t.deepEqual(await world.troubles(), ['canary: the only host that calls it sees errors: 100 % 5xx at the port admin']);
 });
 
 test('rare errors are not reported, and cost no write', async (t) => {
