@@ -32,6 +32,8 @@ export const fieldsByKind: Readonly<Record<Kind, readonly string[]>> = {
   alias: commonFields,
 };
 
+const anyKindsFields = [...new Set(Object.values(fieldsByKind).flat())];
+
 /** In stored registrations: the check came by itself. */
 export const separateField = 'separate';
 
@@ -61,7 +63,12 @@ export function readCheck(
   if (kind === undefined) return undefined;
   const before = reader.problems.length;
   const internal = context.hasFixedTimeout ? [separateField] : [];
-  const fields = reader.mapping(value, path, [kind, ...fieldsByKind[kind], ...internal]) ?? {};
+  // The field of another kind is no typing error, so it gets no guess.
+  const misplaced = Object.keys(value).filter(
+    (name) => anyKindsFields.includes(name) && !fieldsByKind[kind].includes(name),
+  );
+  for (const name of misplaced) reader.fail([...path, name], 'unknown field');
+  const fields = reader.mapping(value, path, [kind, ...fieldsByKind[kind], ...misplaced, ...internal]) ?? {};
   const status = optional(fields, 'status', (it) => reader.oneOf(it, [...path, 'status'], checkStatuses));
   const target = readTarget(kind, fields, path, reader, { ...context, hasAnyMethod: context.hasFixedTimeout === true });
   const schedule = readSchedule(kind, fields, path, reader, { status: status ?? 'critical', ...context });
@@ -120,7 +127,7 @@ function targetKind(value: Readonly<Record<string, unknown>>, path: FieldPath, r
     return reader.fail(path, `has ${given.join(' and ')}, but a check must have exactly one target`);
   reader.fail(path, `has no target: expected one of ${kinds.join(', ')}`);
   // The target may be mistyped, so name the fields that no kind of check has.
-  reader.mapping(value, path, [...new Set([...kinds, ...Object.values(fieldsByKind).flat(), separateField])]);
+  reader.mapping(value, path, [...kinds, ...anyKindsFields, separateField]);
   return undefined;
 }
 

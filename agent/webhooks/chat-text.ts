@@ -31,7 +31,10 @@ function lineOf(entry: JournalEntry): string {
   const { after, before } = changeWords(entry);
   const subject = code(namesInstance(kind) ? `${service}/${name}` : subjectText(entry), nameCharsMax);
   const place = namesInstance(kind) && node !== '' ? ` on ${code(node, nameCharsMax)}` : '';
-  const what = event === 'status' ? `${before} → ${after}` : event.replaceAll('-', ' ');
+  const what =
+    event === 'status'
+      ? `${before} → ${after}`
+      : event.replaceAll('-', ' ') + (event === 'registered' && kind === 'instance' ? ` as ${after}` : '');
   const times = count > 1 ? ` (${count} changes)` : '';
   return `${subject}${place}: ${what}${times}${cause === '' ? '' : `: ${code(causeIn(manualWords, entry), causeCharsMax)}`}`;
 }

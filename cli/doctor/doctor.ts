@@ -186,7 +186,7 @@ async function quorumFindings(session: Session, asked: readonly AskedEndpoint[])
       ...loadFindings(reports),
       ...memberLimitFindings(reports),
       ...memberTaskFindings(reports, nowMs),
-      ...backupFindings(reports, nowMs, session.words),
+      ...backupFindings(reports, nowMs),
       ...etcdVersionFindings(versions),
       ...(versions.length === 0 ? [] : await historyFindings(session, client)),
     ];

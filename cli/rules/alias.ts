@@ -4,10 +4,11 @@ import { printableLine } from '../../common/printable-text.ts';
 import { isOlder, put, remove } from '../../common/wire/api/txn.ts';
 import { labelOfService, quoted } from '../../registry/records/names/dns-label.ts';
 import { aliasRecords, chainProblem } from '../../registry/records/routing/service-alias.ts';
-import { readInstances } from '../apply/plan-checks.ts';
+import { byService } from '../../registry/resolve/split-parts.ts';
 import { changeWithNote } from '../change-author.ts';
 import { storeOf } from '../cluster-call.ts';
 import { failure } from '../exit-error.ts';
+import { readAllLayouts } from '../reads/all-layouts.ts';
 import { similarServices } from '../reads/known-names.ts';
 import { readRows } from '../reads/registry-read.ts';
 import { routingOf } from '../reads/routing-read.ts';
@@ -57,7 +58,7 @@ async function set(session: Session, { alias, service, isForced }: NewAlias): Pr
   const { revision, rows } = await withRoleAdvice(readRows(session, aliasRecords.prefix), deployerOf(label));
   const problem = chainProblem(routingOf(rows).table.aliases, { alias, service });
   if (problem !== undefined) throw failure(problem);
-  const instances = await readInstances(session);
+  const instances = byService((await readAllLayouts(session)).instances.map(({ instance }) => instance));
   const [target] = instances.get(labelOfService(service)) ?? [];
   const objection =
     hiddenText(alias, instances.get(label) ?? []) ??

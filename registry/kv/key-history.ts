@@ -16,7 +16,7 @@ const revisionsMax = 50;
 /** The `readAt` of a copy is this plus its time, which is far from any revision. */
 const copyBase = 1e14;
 
-export interface StoredKey {
+export interface KeyAtRevision {
   /** Undefined if the key did not exist. */
   readonly kv: KeyValue | undefined;
   readonly readAt: number;
@@ -34,7 +34,7 @@ export interface EarlierValues extends Pick<KeyDetails, 'hasMore' | 'isCompacted
 }
 
 export interface HistoryQuestion {
-  readonly now: StoredKey;
+  readonly now: KeyAtRevision;
   /** Newest first. They say where the key was deleted. */
   readonly edits: readonly KeyEdit[];
   readonly nowMs: number;
@@ -47,13 +47,13 @@ interface Copies extends KeptHistory {
 }
 
 /** 0 stands for the present. */
-export async function storedAt({ service, call }: KeyAccess, key: Buffer, revision: number): Promise<StoredKey> {
+export async function storedAt({ service, call }: KeyAccess, key: Buffer, revision: number): Promise<KeyAtRevision> {
   const { kvs, header } = await service.range(RangeRequest.create({ key, revision }), call());
   return { kv: kvs[0], readAt: revision || (header?.revision ?? 0) };
 }
 
 /** Undefined if the store has forgotten that revision. */
-function ifKept(access: KeyAccess, key: Buffer, revision: number): Promise<StoredKey | undefined> {
+function ifKept(access: KeyAccess, key: Buffer, revision: number): Promise<KeyAtRevision | undefined> {
   return unless(['compacted'], () => storedAt(access, key, revision));
 }
 
@@ -117,7 +117,7 @@ function keptAs({ atMs }: KeptValue, kv: KeyValue): EarlierValue {
 
 /** Newest first. Copies keep their order, because a restored one may have any revision. */
 function merged(
-  now: StoredKey,
+  now: KeyAtRevision,
   stored: readonly EarlierValue[],
   copies: readonly KeptValue[],
 ): readonly (EarlierValue | KeptValue)[] {

@@ -90,8 +90,8 @@ export class UseTable {
     return this.remove((tally) => removed.has(tally));
   }
 
-  #tallyOf({ caller, datacenter, fallbacks, how, name, spelling, tag }: Demand, spare = 0): Tally | undefined {
-    const demand = { name, spelling, how, tag, datacenter, fallbacks, caller };
+  #tallyOf({ alias, caller, datacenter, fallbacks, how, name, spelling, tag }: Demand, spare = 0): Tally | undefined {
+    const demand = { name, alias, spelling, how, tag, datacenter, fallbacks, caller };
     const key = demandKey(demand);
     if (!this.#tallies.has(key) && this.size < this.#sizeMax + spare) {
       this.#tallies.set(key, {

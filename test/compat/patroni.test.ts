@@ -2,6 +2,8 @@
 // starts, changes its primary on request and when the primary is killed, and stays stable while
 // core nodes are killed and restarted.
 
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
 import { TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';
@@ -9,6 +11,7 @@ import { freePorts } from '../harness/free-ports.ts';
 import { PatroniNode, patroniInstalled } from '../harness/patroni-node.ts';
 import { temporaryDirectory } from '../harness/rollcall.ts';
 import { testUnless } from '../harness/tools.ts';
+import { startHost } from '../registry/sites/real-sites.ts';
 
 const withPatroni = testUnless(patroniInstalled ? undefined : 'not installed: patroni, postgresql').serial;
 
@@ -111,3 +114,31 @@ for (const count of [1, 3])
       );
     },
   );
+
+withPatroni('primary.db follows a switchover and a failover, and the replica stays healthy', async (t) => {
+  t.timeout(600_000);
+  const cluster = await TestCluster.start(t, 1);
+  const nodes = await twoNodes(t, cluster);
+  const [first, second] = nodes;
+  const directory = temporaryDirectory(t);
+  for (const { name, ports } of nodes) {
+    const role = { http: `http://127.0.0.1:${ports.rest}/primary`, interval: '500ms', tag: 'primary' };
+    const checks = [{ tcp: `:${ports.postgres}`, interval: '500ms' }, role];
+    writeFileSync(join(directory, `${name}.json`), JSON.stringify({ service: 'db', port: ports.postgres, checks }));
+  }
+  const host = await startHost(t, cluster.endpoints[0]!, `--config-dir=${directory}`);
+  const primaryIs = ({ name, ports }: PatroniNode) =>
+    eventually(name, async () => (await host.ports('primary.db.service')) === `${ports.postgres}`, settlesWithinMs);
+  await primaryIs(first);
+  await eventually(
+    'two healthy instances',
+    async () => (await host.json('/v1/health/service/db?passing')).length === 2,
+  );
+
+  t.regex(await first.switchover(second.name), /^Successfully switched over/);
+  await primaryIs(second);
+  await settled(t, nodes, second, 1);
+  await second.kill();
+  await primaryIs(first);
+  t.is(await first.sql('select pg_is_in_recovery()'), 'f');
+});

@@ -87,7 +87,27 @@ guide('guides/upgrade', { before: [host()], installs: true });
 guide('runbooks/report-a-bug', { before: [host()] });
 guide('reference/consul-commands', { before: [] });
 guide('guides/keys', { before: [host()] });
-guide('guides/locks', { before: [copyOfCa, '(umask 077; echo pw > cron.password)'], adapt: typingPassword });
+guide('guides/locks', { before: [host()] });
+guide('guides/primary', { before: [host(), 'redis-server --protected-mode no &'], programs: ['redis-server'] });
+guide('guides/rename', {
+  before: [
+    host(),
+    service('basket', 8080),
+    'rollcall put /rollcall/services/basket/basket-2 10.0.0.5:8080',
+    'rollcall service rules set basket --idle-timeout 1m',
+  ],
+});
+guide('guides/chat', {
+  before: [
+    host(),
+    `node -e 'http.createServer((req, res) => req.pipe(process.stdout, { end: false }) && res.end()).listen(8065)' > chat &`,
+  ],
+  adapt: (page) => `${page.replace('https://chat.example', 'http://127.0.0.1:8065')}
+\`\`\`console
+$ cat chat
+…"text":"…${/^> (.*)/m.exec(page)![1]}…
+\`\`\``,
+});
 
 guide('guides/acls', {
   before: [host()],

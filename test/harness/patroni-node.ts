@@ -44,7 +44,7 @@ export class PatroniNode {
   readonly name: string;
   readonly #t: ExecutionContext;
   readonly #directory: string;
-  readonly #ports: { readonly postgres: number; readonly rest: number };
+  readonly ports: { readonly postgres: number; readonly rest: number };
   readonly #user = postgresUser();
   #child: ChildProcess | undefined;
   #ended: Promise<void> = Promise.resolve();
@@ -62,7 +62,7 @@ export class PatroniNode {
     this.name = name;
     this.#t = t;
     this.#directory = join(directory, name);
-    this.#ports = ports;
+    this.ports = ports;
     mkdirSync(this.#directory);
     writeFileSync(this.#file('patroni.json'), JSON.stringify(this.#configuration(endpoints)));
     for (const path of [directory, this.#directory, this.#file('patroni.json')]) this.#own(path);
@@ -79,7 +79,7 @@ export class PatroniNode {
 
   /** JSON is YAML. The shortest times that Patroni accepts. */
   #configuration(endpoints: readonly string[]): object {
-    const { postgres, rest } = this.#ports;
+    const { postgres, rest } = this.ports;
     const account = (username: string) => ({ username, password: username });
     return {
       scope: 'roll',
@@ -165,7 +165,7 @@ export class PatroniNode {
   /** The cluster as this node sees it; empty while it does not answer. */
   async cluster(): Promise<readonly PatroniMember[]> {
     try {
-      const response = await fetch(`http://127.0.0.1:${this.#ports.rest}/cluster`);
+      const response = await fetch(`http://127.0.0.1:${this.ports.rest}/cluster`);
       return ((await response.json()) as { members?: PatroniMember[] }).members ?? [];
     } catch {
       return [];
@@ -173,7 +173,7 @@ export class PatroniNode {
   }
 
   async switchover(candidate: string): Promise<string> {
-    const response = await fetch(`http://127.0.0.1:${this.#ports.rest}/switchover`, {
+    const response = await fetch(`http://127.0.0.1:${this.ports.rest}/switchover`, {
       method: 'POST',
       body: JSON.stringify({ leader: this.name, candidate }),
     });
@@ -182,7 +182,7 @@ export class PatroniNode {
 
   /** The rows that the statement returns, one per line, or the error. */
   async sql(statement: string): Promise<string> {
-    const connection = `host=127.0.0.1 port=${this.#ports.postgres} user=postgres dbname=postgres connect_timeout=5`;
+    const connection = `host=127.0.0.1 port=${this.ports.postgres} user=postgres dbname=postgres connect_timeout=5`;
     const { stdout, stderr } = await execute('/usr/bin/psql', [connection, '-qAtc', statement]);
     return (stdout + stderr).trim();
   }

@@ -8,6 +8,7 @@ import { axeViolations, closeBrowser, openPage } from '../harness/browser.ts';
 import { TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';
 import { withTools } from '../harness/tools.ts';
+import { commands, startHost } from '../registry/sites/real-sites.ts';
 import { dns, reportTraffic, shop, writeSite } from './used-site.ts';
 
 const withChromium = withTools('chromium').serial;
@@ -138,19 +139,67 @@ withChromium('the map shows whom intentions allow and refuse, and which callers 
   for (const [key, value] of Object.entries(records))
     await ask('/v3/kv/put', '', { key: btoa(`/rollcall/${key}`), value: btoa(JSON.stringify(value)) });
   const { page, complaints } = await openPage(t, `${url}/ui/#/map`);
-  await page.getByRole('list', { name: 'Legend' }).getByText('would be refused').waitFor();
   // No guard protects the instances of `sessions`, so readers skip them.
   await page.locator('.map-node.bad[data-node=sessions]').waitFor();
-  const counts = ['allowed', 'unused', 'would-be-refused', 'refused'].map((it) =>
+  t.is(await page.locator('.map-drawing .sign').count(), 0);
+  await page.locator('[data-node=db]').click();
+  await page.getByRole('list', { name: 'Legend' }).getByText('would be refused').waitFor();
+  const counts = ['allowed', 'unused', 'would-be-refused'].map((it) =>
     page.locator(`.map-drawing .${it} .sign`).count(),
   );
-  t.deepEqual(await Promise.all(counts), [2, 1, 1, 1]);
-  await page.locator('[data-node=db]').click();
+  t.deepEqual(await Promise.all(counts), [2, 1, 1]);
   t.regex(
     (await page.getByRole('list', { name: 'Its intention' }).textContent())!,
     /intention allow 127.0.0.7 db.*wiki\s+allowed, but no use/s,
   );
   t.notRegex((await page.getByRole('list', { name: 'Depends on it directly' }).textContent())!, /wiki/);
   t.deepEqual(await axeViolations(page), []);
+  t.deepEqual(complaints, []);
+});
+
+withChromium('the whole map has only calls, and the rest appears for the chosen service', async (t) => {
+  const { url } = await startShop(t);
+  const { page } = await openPage(t, `${url}/ui/#/map`);
+  const kinds = () =>
+    page.evaluate("[...new Set([...document.querySelectorAll('g.edge')].map((it) => it.classList[1]))].sort()");
+  const cart = page.getByRole('list', { name: 'Nodes of the map' }).getByRole('link', { name: 'cart errors' });
+  await cart.waitFor();
+  t.deepEqual(await kinds(), ['asks', 'calls']);
+  await cart.click();
+  await page.getByRole('list', { name: 'Legend' }).getByText('runs on these hosts').waitFor();
+});
+
+withChromium('an operator finds a host by its label, sees its facts, and drains it', async (t) => {
+  const { ask, url } = await startShop(t);
+  const host = await startHost(t, url, '--node=new-1', '--zone=zone-b', '--node-meta=rack:r7');
+  const { page, complaints } = await openPage(t, `${url}/ui/#/nodes`);
+  const row = page.getByRole('row', { name: /^new-1 .*127.0.0.1 zone-b \d+\.\d+\.\d+ rack=r7/ });
+  await eventually('the lease', async () => (await ask('/ui/data/nodes')).releases.length === 1);
+  await page.reload();
+  await page.getByRole('searchbox', { name: 'Find nodes' }).fill('RACK=r7');
+  await row.waitFor();
+  t.is(await page.getByRole('row').count(), 2);
+  t.deepEqual(await axeViolations(page), []);
+  t.regex(await commands(t, url).ok('node list --label rack=r7'), /LABELS\nnew-1 .* rack=r7\n$/);
+  t.notRegex(await commands(t, url).ok('node list --label rack=r8'), /new-1/);
+
+  await row.getByRole('link', { name: 'new-1' }).click();
+  await page.getByRole('button', { name: 'Drain…' }).click();
+  await page.getByRole('button', { name: 'Drain all instances on new-1' }).click();
+  await page.getByRole('heading', { name: 'It is drained' }).waitFor();
+  await host.api('/v1/agent/service/register', { Name: 'late', Port: 80 });
+  await eventually('the drain', async () => (await host.ports('late.service')) === 'ENODATA');
+  await commands(t, url).ok('node drain new-1');
+  await page.getByRole('button', { name: 'Undo the drain…' }).click();
+  await page.getByRole('button', { name: 'Put all its instances back' }).click();
+  await eventually('the end of the drain', async () => (await host.ports('late.service')) === '80');
+
+  await page.setViewportSize({ width: 400, height: 800 });
+  await page.getByRole('link', { name: 'Close the details' }).click();
+  t.true(
+    await page.evaluate(
+      "(({ clientWidth, scrollWidth }) => scrollWidth <= clientWidth)(document.querySelector('.nodes'))",
+    ),
+  );
   t.deepEqual(complaints, []);
 });

@@ -7,6 +7,7 @@ import { Datacenter } from '../../../registry/follow/datacenter.ts';
 import { HoldInstances } from '../../../registry/keeper/hold-instances.ts';
 import { Keeper } from '../../../registry/keeper/keeper.ts';
 import type { TermContext } from '../../../registry/keeper/keeper-calls.ts';
+import { YieldTags } from '../../../registry/keeper/yield-tags.ts';
 import type { HoldCheck } from '../../../registry/records/instances/hold-terms.ts';
 import { rollcallLayout } from '../../../registry/records/layouts/key-layout.ts';
 import { leaseRecordKey, leaseRecords } from '../../../registry/records/leases/lease-record.ts';
@@ -68,7 +69,10 @@ export class SilentWorld {
     const options = { service: this.etcd.service, clock, random, log: silentLogger, prefix: '/rollcall/' };
     const reach = async (_: string, port: number) => (this.deadPorts.has(port) ? 'dead' : 'alive') as 'dead' | 'alive';
     const failsCheck = async (_: string, { port }: HoldCheck) => this.failingPorts.has(port);
-    const duties = (context: TermContext) => [new HoldInstances({ ...context, reach, failsCheck })];
+    const duties = (context: TermContext) => [
+      new HoldInstances({ ...context, reach, failsCheck }),
+      new YieldTags(context),
+    ];
     const keeper = new Keeper({ ...options, name: 'test', duties });
     this.#keepers.push(keeper);
     keeper.start();

@@ -196,3 +196,39 @@ test('a new keeper counts what the last one has just held among the instances th
   await changeKeeper(world);
   t.deepEqual(await web(world, 6_000), [1, 2, 3]);
 });
+
+const role = (status: string, ...fixed: string[]) => ({
+  tags: status === 'passing' ? [...fixed, 'primary'] : fixed,
+  tagChecks: [{ id: 'http', status, tag: 'primary' }],
+});
+const primaries = (world: SilentWorld) =>
+  world.catalog
+    .service('web')!
+    .byTag('primary')
+    .serving.map(({ instance }) => instance.port);
+
+test('a held instance keeps the tag of its check until another instance has it, and never gets it back', async (t) => {
+  for (const hasNewKeeper of [false, true]) {
+    const world = await silentFleet(t, role('passing', 'rack-1'), role('critical', 'rack-2'));
+    t.deepEqual(primaries(world), [1]);
+    if (hasNewKeeper) await changeKeeper(world);
+    world.agent(2, role('passing', 'rack-2'));
+    t.deepEqual(await web(world, 1_000), [1, 2]);
+    t.deepEqual(primaries(world), [2]);
+    world.write(2, role('critical', 'rack-2'));
+    await world.clock.runFor(5_000);
+    t.deepEqual(primaries(world), []);
+    world.agent(1, role('passing', 'rack-1'));
+    await world.clock.runFor(1_000);
+    t.deepEqual(primaries(world), [1]);
+  }
+});
+
+test('a held instance loses a tag that another instance got while its lease ran out, but no fixed tag', async (t) => {
+  const world = await fleet(t, role('passing', 'blue'), role('critical'), role('critical'), role('critical', 'blue'));
+  world.silence(1, 2, 3);
+  world.write(4, role('passing', 'blue'));
+  t.deepEqual(await web(world, 20_000), [1, 2, 3, 4]);
+  t.deepEqual(primaries(world), [4]);
+  t.is(world.catalog.service('web')!.byTag('blue').size, 2);
+});

@@ -287,6 +287,12 @@ test('the timeline counts events, and failures apart', (t) => {
   t.true(startMs + partMs * events.length > nowMs && startMs + partMs * (events.length - 1) <= nowMs);
 });
 
+test('the timeline of a young cluster begins with its first entry', (t) => {
+  const { events, partMs, startMs } = timelineOf([entry(48, 'registered', 'a'), entry(0, 'registered', 'b')], nowMs);
+  t.is(startMs, nowMs - 48 * minute);
+  t.deepEqual([events.at(0), events.at(-1), Math.round(partMs / 1000)], [1, 1, 30]);
+});
+
 test('maintenance is no failure: not in the strip, the timeline or the past', (t) => {
   const entries = [
     entry(90, 'registered', 'a', { after: passing }),

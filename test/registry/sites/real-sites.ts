@@ -16,10 +16,16 @@ export async function startCore(t: ExecutionContext): Promise<string> {
   return `http://127.0.0.1:${client}`;
 }
 
+/** `core` is empty for a host that joins with a token. */
 export async function startHost(t: ExecutionContext, core: string, ...flags: string[]) {
   const [http, dns, proxy, services] = await freePorts(4);
   const args = [
-    ...['host', `--endpoints=${core}`, '--advertise=127.0.0.1', `--http-addr=127.0.0.1:${http}`],
+    ...[
+      'host',
+      ...(core === '' ? [] : [`--endpoints=${core}`]),
+      '--advertise=127.0.0.1',
+      `--http-addr=127.0.0.1:${http}`,
+    ],
     ...[`--dns-listen=127.0.0.1:${dns}`, `--proxy-listen-addr=127.0.0.1:${proxy}`],
     ...[`--proxy-http-listen=127.0.0.1:${services}`, ...flags],
   ];
