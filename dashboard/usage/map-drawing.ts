@@ -68,13 +68,18 @@ export function drawingAround(graph: UseGraph, id: string): Drawing {
   // Beyond a step that does not fit, the drawing would be an arbitrary sample.
   for (let steps = 1; steps < callerStepsMax && callers.isWhole; steps++) {
     callers = step(
-      callers.added.flatMap((each) => graph.to(each)),
+      callers.added.flatMap((each) => (isShared(graph, each) ? [] : graph.to(each))),
       'from',
       stepNodesMax,
     );
   }
   const edges = [...new Set([...needed, ...further])];
   return drawingOf(graph, ids, edges.slice(0, drawnEdgesMax), edges.length);
+}
+
+/** Any service of such hosts may be the caller. Their shape names them, and ties to all would hide the arrows. */
+function isShared(graph: UseGraph, id: string): boolean {
+  return graph.node(id)?.kind === 'hosts' && graph.to(id).length > 1;
 }
 
 interface Step {

@@ -12,7 +12,7 @@ import { admissionWords, shapeKey, sizeOf, worstOf } from '../model/map-nodes.ts
 import { MapLink } from './map-node.tsx';
 
 /** A drawing that is too wide shrinks this far, and is scrolled beyond that. */
-const zoomMin = 0.8;
+const zoomMin = 0.6;
 
 const library = signal<{ readonly layOut: typeof layOut } | 'failed' | undefined>(undefined);
 

@@ -116,7 +116,7 @@ function NodeLine({
       {columns.map(({ label, name }) => {
         const states = row.cells.get(label) ?? '';
         return (
-          <td key={label} class="service">
+          <td key={label} class="states">
             {states === '' ? null : <Cell label={label} states={states} title={`${name} on ${row.name}`} />}
           </td>
         );

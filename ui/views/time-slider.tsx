@@ -9,13 +9,15 @@ const barHeight = 22;
 const failure = { y: 24, height: 4 };
 
 export function TimeSlider() {
-  if (timeline.value === undefined) return null;
+  // A new cluster has no past yet.
+  if (timeline.value === undefined || timeline.value.startMs >= nowMs.value) return null;
   const { events, partMs, startMs } = timeline.value;
   const endMs = nowMs.value;
+  const stepMs = endMs - startMs < 3_600_000 ? 1_000 : 10_000;
+  const maxMs = startMs + Math.ceil((endMs - startMs) / stepMs) * stepMs;
   // The bars end where the timeline was made, and time goes on.
   const width = Math.max(events.findLastIndex(Boolean) + 1, (endMs - startMs) / partMs, 1) * barWidth;
   const atMs = chosenMs.value ?? endMs;
-  const stepMs = endMs - startMs < 3_600_000 ? 1_000 : 10_000;
   return (
     <div class="time-slider">
       <svg aria-hidden="true" preserveAspectRatio="none" viewBox={`0 0 ${width} ${failure.y + failure.height}`}>
@@ -27,9 +29,9 @@ export function TimeSlider() {
         aria-label="Time"
         aria-valuetext={chosenMs.value === undefined ? 'now' : clockText(atMs, endMs)}
         min={startMs}
-        max={endMs}
+        max={maxMs}
         step={stepMs}
-        value={atMs}
+        value={chosenMs.value ?? maxMs}
         onInput={(event) => {
           const chosen = event.currentTarget.valueAsNumber;
           goTo(endMs - chosen < 1.5 * stepMs ? undefined : chosen);
