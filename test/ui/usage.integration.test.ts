@@ -189,7 +189,8 @@ withChromium('an operator finds a host by its label, sees its facts, and drains 
   await page.getByRole('heading', { name: 'It is drained' }).waitFor();
   await host.api('/v1/agent/service/register', { Name: 'late', Port: 80 });
   await eventually('the drain', async () => (await host.ports('late.service')) === 'ENODATA');
-  await commands(t, url).ok('node drain new-1');
+  // The command adds a mark for each instance. The made-up hosts never confirm it.
+  await commands(t, url).refused('node drain new-1 --timeout=0s', /not confirmed/);
   await page.getByRole('button', { name: 'Undo the drain…' }).click();
   await page.getByRole('button', { name: 'Put all its instances back' }).click();
   await eventually('the end of the drain', async () => (await host.ports('late.service')) === '80');

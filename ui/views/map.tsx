@@ -101,7 +101,8 @@ function useChoice(item: string, map: ServiceMap | undefined): () => void {
   const refocus = (): void => {
     if (openedAt.current !== undefined || document.activeElement?.matches('input, nav a') === true) return;
     const links = [...document.querySelectorAll<HTMLElement>('[data-node]')];
-    links.find(({ dataset }) => dataset.node === chosen.current)?.focus();
+    // The whole map does not have every group of hosts.
+    (links.find(({ dataset }) => dataset.node === chosen.current) ?? (chosen.current ? links[0] : undefined))?.focus();
   };
   useEffect(() => {
     if (map?.focus) searchText.value = '';

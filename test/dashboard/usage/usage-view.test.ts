@@ -26,11 +26,11 @@ test('an arrow starts at a service only on evidence, and otherwise at the hosts 
       { node: 'host-3', runs: ['web', 'db'], uses: [calledBy('web', 'api')], scanners: ['Prometheus'] },
     ],
   });
-  t.deepEqual(edgesOf(view.map('')), [
+  t.deepEqual(edgesOf(view.map('')), ['2 hosts: api, worker asks db', 'web calls api']);
+  t.deepEqual(edgesOf(view.map('api')), [
     '2 hosts: api, worker asks db',
     'api runs 2 hosts: api, worker',
     'web calls api',
-    'worker runs 2 hosts: api, worker',
   ]);
   t.deepEqual(view.map('').mostUsed.first, [
     ['db', 2],
@@ -80,7 +80,15 @@ test('a few hosts with many services are drawn without their ties', async (t) =>
     uses: [dns('svc-0')],
   }));
   const { drawing } = (await viewOf({ hosts })).map('');
-  t.deepEqual([drawing!.nodes.length, drawing!.edges.length, drawing!.edgesLeftOut], [4, 3, 75]);
+  t.deepEqual([drawing!.nodes.length, drawing!.edges.length, drawing!.edgesLeftOut], [4, 3, 0]);
+});
+
+test('the whole map draws hosts with one service as that service, and no second arrow beside a known call', async (t) => {
+  const hosts = [
+    { node: 'host-1', runs: ['web'], uses: [dns('api'), dns('web')] },
+    { node: 'host-2', runs: ['api', 'db'], uses: [dns('db'), calledBy('api', 'db')] },
+  ];
+  t.deepEqual(edgesOf((await viewOf({ hosts })).map('')), ['api calls db', 'web asks api']);
 });
 
 test('callers in use and with evidence come first', async (t) => {
