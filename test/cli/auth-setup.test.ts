@@ -150,7 +150,7 @@ async function leastPrivilege(t: ExecutionContext, endpoint: string): Promise<vo
   const extended = await as('root', 'auth setup --agent host-a --services cache');
   t.is(
     extended.stdout,
-    ['services', 'registry/drained']
+    ['registry/drained', 'services']
       .map((part) => `role rollcall-agent-host-a: may write /rollcall/${part}/cache/host-a~*\n`)
       .join(''),
   );
