@@ -3,6 +3,7 @@
 import { batch } from '@preact/signals';
 import { type Hello, pulseMs, type Update } from '../../dashboard/messages.ts';
 import { emptyOverview, withUpdate } from '../model/overview.ts';
+import { readEvents, type StreamEvent } from './event-stream.ts';
 import { ask, credentials, Declined, Refused } from './server.ts';
 import { connection, hasUsers, hello, isCurrent, nowMs, overview, signIns } from './state.ts';
 import { userFirst } from './user-first.ts';
@@ -143,43 +144,4 @@ function changeConnection(state: 'live' | 'lost' | 'refused', problem: string, i
   if (state !== 'live') nowMs.value = Date.now() + aheadMs;
   connection.value = { state, problem, sinceMs, isAnswered };
   silentSinceMs = undefined;
-}
-
-interface StreamEvent {
-  readonly name: string;
-  readonly data: string;
-}
-
-/**
- * Reads server-sent events from a fetch response. The browser's own EventSource cannot send a token in a header, and
- * does not say why it was refused. Calls `onEvent` for each event until the stream ends, and `onLife` whenever
- * something arrives: a long event takes a while on a slow connection.
- */
-export async function readEvents(
-  body: ReadableStream<Uint8Array>,
-  onEvent: (event: StreamEvent) => void,
-  onLife: () => void = () => {},
-): Promise<void> {
-  const reader = body.getReader();
-  const decoder = new TextDecoder();
-  // Pieces are joined only when an event is complete: a long one comes in many.
-  let pieces: string[] = [];
-  for (;;) {
-    const { done, value } = await reader.read();
-    if (done) return;
-    onLife();
-    const text = decoder.decode(value, { stream: true });
-    const tail = pieces.at(-1) ?? '';
-    pieces.push(text);
-    if (!text.includes('\n\n') && !(tail.endsWith('\n') && text.startsWith('\n'))) continue;
-    const events = pieces.join('').split('\n\n');
-    pieces = [events.pop() ?? ''];
-    for (const event of events) onEvent(parse(event));
-  }
-}
-
-function parse(text: string): StreamEvent {
-  const fields = text.split('\n').map((line) => [line.slice(0, line.indexOf(':')), line.slice(line.indexOf(':') + 2)]);
-  const fieldOf = (name: string): string => fields.find(([field]) => field === name)?.[1] ?? '';
-  return { name: fieldOf('event'), data: fieldOf('data') };
 }
