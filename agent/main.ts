@@ -127,6 +127,8 @@ async function serve(setup: Setup): Promise<RunningRole> {
     }
     const opened = openServices(setup, listeners.find(({ address }) => address.path === undefined) ?? listeners[0]!);
     opened.agent.publisher.onRecords = (records) => setup.registry.setOwn(records);
+    // The agent has no records yet, but the registry must know that it exists.
+    setup.registry.setOwn(new Map());
     if (setup.acls) closers.add(setup.acls.rules.onReport((report) => opened.agent.publisher.setAcls(report)));
     let stopping: Promise<void> | undefined;
     let api: ReturnType<typeof serveApi> | undefined;

@@ -46,6 +46,8 @@ export interface RunSurroundings {
   readonly host: HostSecurity;
   /** The variable CONSUL_HTTP_ADDR, or empty. */
   readonly consulAddress: string;
+  /** The value of CONSUL_HTTP_TOKEN_FILE. */
+  readonly consulTokenFile?: string | undefined;
   /** Why the settings of the host are not used. That matters only without the agent. */
   readonly settingsProblem: string | undefined;
 }
@@ -176,9 +178,11 @@ function agentTarget(
   };
 }
 
-function openAgentLink(values: RunValues, { consulAddress }: RunSurroundings): LocalAgent {
+function openAgentLink(values: RunValues, { consulAddress, consulTokenFile }: RunSurroundings): LocalAgent {
   const address = values.agent === '' ? ownAgentAt(consulAddress) : named(values.agent);
-  const token = values.agentTokenFile === '' ? values.agentToken : readToken(values.agentTokenFile);
+  // That variable may be meant for the command, and must not change how `run` registers without --env-from.
+  const file = values.agentTokenFile || (values.envFrom.length > 0 && values.agentToken === '' ? consulTokenFile : '');
+  const token = file ? readToken(file) : values.agentToken;
   if (/[^ -~]/.test(token)) throw new UsageError("the agent's token may only have printable ASCII characters");
   return localAgent({ address, token, tls: address.scheme === 'https' ? readClientTls(values) : undefined });
 }

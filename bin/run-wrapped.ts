@@ -46,6 +46,7 @@ export async function runWrapped(
     named,
     host: named === 'nothing' ? hostSecurity(denied, shell.env, readFile) : 'open',
     consulAddress: shell.env.CONSUL_HTTP_ADDR ?? '',
+    consulTokenFile: shell.env.CONSUL_HTTP_TOKEN_FILE,
     settingsProblem: problem && `${hostSettingsPath} is not used: ${problem}; name the cluster with --endpoints`,
   };
   return run({ values, isHostCluster, surroundings, command: loaded.positionals, environment: { clock, random, log } });

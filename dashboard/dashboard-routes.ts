@@ -127,6 +127,9 @@ export function addDashboardRoutes(router: Routes, options: DashboardRoutesOptio
       const entries = dashboard.journal.history.lastEntriesOf(name);
       const troubles = dashboard.troubles.current.get(label)?.bySlot;
       const details = serviceDetails({ catalog, entries, label, leases, troubles, vacantName, nowMs: clock.wallMs() });
+      const aliasOf = catalog.routing.aliases.get(label);
+      if (details === undefined && aliasOf !== undefined)
+        throw new ApiError(Status.NOT_FOUND, `this name is an alias of ${aliasOf}`);
       if (details === undefined && dashboard.hello.isPartial)
         throw new ApiError(Status.NOT_FOUND, 'this service has no instance that your token may see');
       if (details === undefined)

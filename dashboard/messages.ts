@@ -228,6 +228,10 @@ export interface ServiceDetails {
   readonly instances: readonly InstanceDetails[];
   /** Those that disappeared in the last day or belong to failed hosts, latest first. */
   readonly gone: readonly JournalEntry[];
+  /** Its name is an alias of this service, so its own settings have no effect. */
+  readonly aliasOf?: string;
+  /** Absent if it has none. */
+  readonly aliases?: readonly string[];
   /** Absent if none applies. */
   readonly rules?: readonly AppliedRule[];
   /** The one that applies; absent if none does. */

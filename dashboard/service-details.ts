@@ -81,6 +81,10 @@ export function serviceDetails(question: DetailsQuestion): Omit<ServiceDetails, 
     errorsOf(explained.instance, troubles) === undefined ? severityOf(stateIn(explained)) : instanceStates.length;
   const worstFirst = instances.toSorted((a, b) => severity(b) - severity(a) || (a.slot < b.slot ? -1 : 1));
   const foreign = foreignLayoutsOf(catalog, known);
+  const aliasOf = catalog.routing.aliases.get(label);
+  const aliases = [...catalog.routing.aliases].flatMap(([alias, target]) =>
+    labelOfService(target) === label ? alias : [],
+  );
   const rules = appliedRules(catalog.routing.rules, label);
   const [split, intention] = [catalog.routing.rules.splitOf(label), catalog.routing.intentions.byLabel.get(label)];
   return {
@@ -95,6 +99,8 @@ export function serviceDetails(question: DetailsQuestion): Omit<ServiceDetails, 
       ...(foreign.has(explained.instance) ? { foreignLayout: foreign.get(explained.instance)! } : {}),
     })),
     gone: gone.slice(0, goneMax).map(({ end }) => end),
+    ...(aliasOf !== undefined && { aliasOf }),
+    ...(aliases.length > 0 && { aliases }),
     ...(rules.length > 0 && { rules }),
     ...(split.length > 0 && { split }),
     ...(intention && { intention: { mode: intention.mode, allow: entriesOf(intention) } }),

@@ -204,7 +204,7 @@ export class HostRegistry {
 
   /** The agent of this process wants these changes in the cluster. */
   setOwn(records: OwnRecords): void {
-    if (this.#own.set(records)) this.#tell();
+    if (this.#own.set(records, this.resolver.node)) this.#tell();
   }
 
   get isKeeper(): boolean {

@@ -58,7 +58,8 @@ export function localAgent({ address, tls, token }: AgentPlace): LocalAgent {
     if (status === 404 || status === 405) throw stranger();
     const reason = printableLine(text.trim().slice(0, reasonCharsMax));
     if (status >= 500 || status === 408) throw new Error(`HTTP ${status}: ${reason}`);
-    const advice = status === 403 ? '; give a token that may write with --agent-token-file or CONSUL_HTTP_TOKEN' : '';
+    const advice =
+      status === 403 && !isOfKeys ? '; give a token that may write with --agent-token-file or CONSUL_HTTP_TOKEN' : '';
     throw new AgentRefusal(`the agent at ${url} refuses it: ${reason}${advice}`);
   };
   const askFacts = async (question: Question): Promise<AgentFacts & { readonly standing?: unknown }> => {

@@ -51,8 +51,8 @@ export class Webhook {
     const [name, run] = ['deliver events to a webhook', () => this.#work()];
     // Only a delivery ends the failure of the task, so it does not run without entries.
     const isReady = (): boolean => this.#taken !== undefined || this.#pending.size > 0;
-    const isLogged = (error: unknown): boolean => error === this.#refusal;
-    this.#task = new Task(options, { name, retry, fields, isLogged, isReady, run });
+    const isFinal = (error: unknown): boolean => error === this.#refusal;
+    this.#task = new Task(options, { name, retry, fields, isFinal, isReady, run });
   }
 
   add(entries: readonly JournalEntry[], writtenMs: number): void {

@@ -25,7 +25,7 @@ import { readAllLayouts } from '../reads/all-layouts.ts';
 import { readGuardRecords } from '../reads/guard-read.ts';
 import { recordedNodes } from '../reads/node-read.ts';
 import { readUsageIfAllowed } from '../reads/usage-read.ts';
-import { hiddenText } from '../rules/alias-checks.ts';
+import { hiddenText, unguardedText } from '../rules/alias-checks.ts';
 import { readDivided } from '../rules/split-guard.ts';
 import type { Session } from '../session.ts';
 import { readFailoverCheck } from '../sites/policy-options.ts';
@@ -72,13 +72,18 @@ export async function checkPlans(session: Session, plans: readonly ServicePlan[]
 
 function checkAliases(plans: readonly ServicePlan[], instances: Instances): Objection[] {
   const aliases = new Map(plans.flatMap(({ after, service }) => (after.alias ? [[service, after.alias.service]] : [])));
+  const enforced = new Set(plans.flatMap(({ after, service }) => (after.intention?.mode === 'enforce' ? service : [])));
   return plans.flatMap((plan) => {
     const [alias, service, place] = [plan.service, plan.after.alias?.service, placeIn(plan, 'alias-of')];
     if (service === undefined || changeOf(plan, 'alias') === undefined) return [];
     const [chain, hidden] = [chainProblem(aliases, { alias, service }), hiddenText(alias, instances.get(alias) ?? [])];
     return [
       ...at(place, 'error', chain === undefined ? [] : [chain]),
-      ...at(place, 'refusal', hidden === undefined ? [] : [hidden]),
+      ...at(
+        place,
+        'refusal',
+        [hidden, unguardedText({ alias, service }, (name) => enforced.has(name))].filter((it) => it !== undefined),
+      ),
       ...at(place, 'warning', instances.has(labelOfService(service)) ? [] : [`${service} has no instance yet`]),
     ];
   });

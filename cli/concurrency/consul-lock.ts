@@ -9,7 +9,7 @@ import { jsonAs } from '../../common/runtime/json-in.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { apiEntries, entryTarget } from '../../registry/kv/api-entries.ts';
 import { keyBytes } from '../../registry/records/kv/kv-records.ts';
-import { failure } from '../exit-error.ts';
+import { exitCodes, failure, RemoteError } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
 import type { AgentRequest, LocalAgent } from '../local-agent.ts';
 import type { Session } from '../session.ts';
@@ -17,9 +17,8 @@ import { heldByOther, type JobLock, type LockWish } from './job-lock.ts';
 
 /** Consul's clients refuse to use a key with other flags as a lock. */
 const lockFlags = 0x2ddccbc058a50c18n;
-/** The limits of the API. */
+/** The shortest that the API accepts. */
 const ttlMsMin = 10_000;
-const lockDelayMsMax = 60_000;
 /** After a session has expired, nobody gets its lock for this time. Its holder uses a third to notice that. */
 const lockDelayMs = 15_000;
 const watchMs = 60_000;
@@ -44,6 +43,8 @@ class ConsulLock implements JobLock {
   readonly #interrupt = new AbortController();
   readonly #closing = new AbortController();
   #id = '';
+  /** The sessions to which `unlockAfter` may have passed the lock. */
+  readonly #heirs = new Set<string>();
   /** In uptime: until then, nobody else can have the lock unless somebody ends the session. */
   #safeUntilMs = 0;
   #timer: Timer | undefined;
@@ -101,18 +102,18 @@ class ConsulLock implements JobLock {
 
   /** Passes the lock to a session that nobody renews. That ends after twice its TTL, or at once with a lock delay. */
   async unlockAfter(ms: number): Promise<boolean> {
-    const isShort = ms <= lockDelayMsMax;
+    const holder = (await this.#read()).entry?.holder?.session;
+    // The answer to an earlier attempt may have been lost.
+    if (holder !== this.#id) return holder !== undefined && this.#heirs.has(holder);
+    const isShort = ms < 2 * ttlMsMin;
     const heir = await this.#createSession(isShort ? { ttlMs: ttlMsMin, delayMs: ms } : { ttlMs: ms / 2, delayMs: 0 });
-    const step = (Verb: string, Session: string): object => ({
-      KV: { Verb, Session, Key: `${keyBytes(this.#key)}`, Flags: 0 },
-    });
+    this.#heirs.add(heir);
+    const key = JSON.stringify(`${keyBytes(this.#key)}`);
     // JSON.stringify cannot write a number of 64 bits.
-    const body = JSON.stringify([step('unlock', this.#id), step('lock', heir)]).replaceAll(
-      '"Flags":0}',
-      `"Flags":${lockFlags}}`,
-    );
-    await this.#put('/v1/txn', { body });
-    if (isShort) await this.#put(`/v1/session/destroy/${heir}`);
+    const step = (verb: string, id: string): string =>
+      `{"KV":{"Verb":"${verb}","Key":${key},"Flags":${lockFlags},"Session":${JSON.stringify(id)}}}`;
+    await this.#put('/v1/txn', { body: `[${step('unlock', this.#id)},${step('lock', heir)}]` });
+    if (isShort) await this.#put(`/v1/session/destroy/${heir}`).catch(() => {});
     return true;
   }
 
@@ -169,7 +170,7 @@ class ConsulLock implements JobLock {
   async #read({ index = 0, waitMs = 0, signal }: { index?: number; waitMs?: number; signal?: AbortSignal } = {}) {
     const target = entryTarget(this.#key, index === 0 ? {} : { index: String(index), wait: `${waitMs}ms` });
     // The agent adds up to a sixteenth to a wait.
-    const answer = await this.#agent.request({ target, signal, timeoutMs: answerMs + Math.ceil(waitMs * 1.1) });
+    const answer = await this.#request({ target, signal, timeoutMs: answerMs + Math.ceil(waitMs * 1.1) });
     return { entry: apiEntries(answer.text).at(0), index: answer.index };
   }
 
@@ -178,7 +179,14 @@ class ConsulLock implements JobLock {
     return text.trim() === 'true';
   }
 
+  /** No error of the agent is about this command's own settings for the cluster. */
+  #request(request: AgentRequest): ReturnType<LocalAgent['request']> {
+    return this.#agent
+      .request(request)
+      .catch((cause: Error) => Promise.reject(new RemoteError(exitCodes.error, cause.message, { cause })));
+  }
+
   #put(target: string, more: Partial<AgentRequest> = {}): ReturnType<LocalAgent['request']> {
-    return this.#agent.request({ method: 'PUT', target, timeoutMs: answerMs, ...more });
+    return this.#request({ method: 'PUT', target, timeoutMs: answerMs, ...more });
   }
 }

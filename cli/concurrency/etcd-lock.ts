@@ -1,6 +1,6 @@
 // etcd's lock for the verb `lock`: a mutex whose key has a lease that this process renews.
 
-import { hasLease, put } from '../../common/wire/api/txn.ts';
+import { isAbsent, put } from '../../common/wire/api/txn.ts';
 import { askCluster } from '../cluster-call.ts';
 import { failure, orExit } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
@@ -38,8 +38,8 @@ export async function takeEtcdLock(session: Session, wish: LockWish): Promise<Jo
     // The key keeps its place in the queue, and moves to a lease that nobody renews.
     async unlockAfter(ms) {
       const { id } = await askCluster(session, 'leaseGrant', { ttl: Math.ceil(ms / 1000) });
-      const move = { compare: [hasLease(held.key, stay.lease)], success: [put(held.key, '', id)] };
-      return (await askCluster(session, 'txn', move)).succeeded;
+      const move = { compare: [isAbsent(held.key)], failure: [put(held.key, '', id)] };
+      return !(await askCluster(session, 'txn', move)).succeeded;
     },
     close: stay.close,
   };

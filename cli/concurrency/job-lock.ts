@@ -24,7 +24,7 @@ export interface JobLock {
   holdUntilInterrupt(): Promise<void>;
   /** Resolves with whether the lock was still held. */
   unlock(): Promise<boolean>;
-  /** Like `unlock`, but nobody gets the lock for this time. That needs no running process. */
+  /** Like `unlock`, but nobody gets the lock for this time. That needs no running process. It may be retried. */
   unlockAfter(ms: number): Promise<boolean>;
   /** Never rejects. */
   close(): Promise<void>;

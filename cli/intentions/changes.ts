@@ -5,6 +5,7 @@ import { entriesOf } from '../../registry/records/intentions/intention-change.ts
 import { quoted } from '../../registry/records/names/dns-label.ts';
 import { failure } from '../exit-error.ts';
 import { listed } from '../format/columns.ts';
+import { warnOfAlias } from '../reads/routing-read.ts';
 import { usageError } from '../service-arguments.ts';
 import { defineVerb, durationFlag, flag } from '../verb.ts';
 import { confirmChange } from './confirmation.ts';
@@ -37,6 +38,7 @@ export const intentionAllow = defineVerb({
     const [{ list, text }, service] = entryAndService(args, 'intention allow');
     return withRightsAdvice(async () => {
       await requireJoining(session);
+      await warnOfAlias(session, service);
       await requireRelease(session, service);
       if (!values.force) await requireService(session, service);
       const isListed = entriesOf(await readIntention(session, service)).includes(text);
@@ -68,6 +70,7 @@ export const intentionRevoke = defineVerb({
     const { list, text } = entry;
     return withRightsAdvice(async () => {
       await requireJoining(session);
+      await warnOfAlias(session, service);
       const change = await changeIntention(session, { service }, (current) => {
         if (current === undefined) throw noIntention(service);
         if (current[list].includes(text)) return { [list]: current[list].filter((other) => other !== text) };
@@ -100,6 +103,7 @@ export const intentionMode = defineVerb({
     const wait = { service, timeoutMs: values.timeout };
     return withRightsAdvice(async () => {
       await requireJoining(session);
+      await warnOfAlias(session, service);
       if (mode === 'enforce') return enforce(session, wait, values.force);
       await requireRelease(session, service);
       if (!values.force) await requireService(session, service);

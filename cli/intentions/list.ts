@@ -11,7 +11,7 @@ import { firstLines } from '../format/first-lines.ts';
 import { readAllLayouts } from '../reads/all-layouts.ts';
 import { readGuardRecords } from '../reads/guard-read.ts';
 import { readRows } from '../reads/registry-read.ts';
-import { routingOf } from '../reads/routing-read.ts';
+import { readAliases, routingOf, warnOfAlias } from '../reads/routing-read.ts';
 import { usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import { defineVerb, noOptions } from '../verb.ts';
@@ -29,6 +29,8 @@ export const intentionList = defineVerb({
       throw usageError('intention list takes no arguments; "rollcall intention show SERVICE" shows one');
     return withRightsAdvice(async () => {
       const { table, unreadable } = routingOf((await readRows(session, intentionRecords.prefix)).rows);
+      for (const name of (await readAliases(session)).keys())
+        if (table.intentions.byLabel.has(name)) await warnOfAlias(session, name);
       const records = await readGuardRecords(session);
       const owners = nodesByAddress(records, []);
       const services = byService((await readAllLayouts(session)).instances.map(({ instance }) => instance));

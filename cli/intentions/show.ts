@@ -4,6 +4,7 @@ import { printableLine } from '../../common/printable-text.ts';
 import type { DeclaredCaller } from '../../registry/records/intentions/guard-records.ts';
 import { columns, listed } from '../format/columns.ts';
 import { ageText } from '../format/wall-time.ts';
+import { warnOfAlias } from '../reads/routing-read.ts';
 import { placeOf } from '../service/place.ts';
 import { defineVerb, noOptions } from '../verb.ts';
 import { limitNotes, obstacleNotes, unfilteredNotes } from './entry-notes.ts';
@@ -20,6 +21,7 @@ export const intentionShow = defineVerb({
   run({ args, session }) {
     const service = serviceOf(args, 'intention show');
     return withRightsAdvice(async () => {
+      await warnOfAlias(session, service);
       const shown = shownOf(await readStanding(session, await readFacts(session, service)));
       session.out.write(
         session.printer.format === 'json' ? `${JSON.stringify(shown)}\n` : textOf(shown, session.clock.wallMs()),

@@ -1,6 +1,8 @@
 // `intention verify`: prints what the instances of a service do with a connection from this machine and user.
 
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { failure } from '../exit-error.ts';
+import { followAlias } from '../reads/routing-read.ts';
 import { placeOf } from '../service/place.ts';
 import { printService } from '../service-output.ts';
 import { defineVerb, noOptions } from '../verb.ts';
@@ -16,7 +18,7 @@ export const intentionVerify = defineVerb({
   details: `Tries up to ${trialsMax.inAll} TCP ports, ${trialsMax.atOnce} at a time. Exits with 1 if a result differs, or if nothing could be tested.`,
   options: noOptions,
   async run({ args, session }) {
-    const service = serviceOf(args, 'intention verify');
+    const service = labelOfService(await followAlias(session, serviceOf(args, 'intention verify')));
     const facts = await withRightsAdvice(() => readFacts(session, service));
     const [{ mode }, trials] = [facts.intention, await tryInstances(session, facts)];
     const notes = ['UDP is not tested', 'an instance that is down looks like one that refuses, and proves nothing'];

@@ -2,10 +2,11 @@
 // Most often, a word was mistyped, or the service was registered under another name.
 
 import { nearestNames } from '../../common/config/nearest.ts';
-import { unaliased } from '../../registry/records/routing/service-alias.ts';
+import { aliasRecords, unaliased } from '../../registry/records/routing/service-alias.ts';
+import { ifAllowed } from '../exit-error.ts';
 import type { Session } from '../session.ts';
-import { readServiceNames } from './registry-read.ts';
-import { readAliases } from './routing-read.ts';
+import { readRows, readServiceNames } from './registry-read.ts';
+import { routingOf } from './routing-read.ts';
 
 const suggestionsMax = 3;
 
@@ -31,7 +32,10 @@ export async function serviceHint(session: Session, service: string): Promise<st
 }
 
 async function otherName(session: Session, service: string, names: readonly string[]): Promise<string> {
-  const target = unaliased(await readAliases(session), service);
+  const stored = await ifAllowed(readRows(session, aliasRecords.prefix));
+  if (stored === undefined)
+    return `${suggestion(nearestNames(service, names, suggestionsMax))}; this user cannot see whether it is an alias`;
+  const target = unaliased(routingOf(stored.rows).table.aliases, service);
   return target === service
     ? suggestion(nearestNames(service, names, suggestionsMax))
     : `; it is an alias of ${target}`;

@@ -62,6 +62,13 @@ export async function readAliases(session: Session): Promise<Aliases> {
   return routingOf(await readRowsIfAllowed(session, aliasRecords.prefix)).table.aliases;
 }
 
+/** For commands about the settings of one name, which the clients of an alias do not get. */
+export async function warnOfAlias(session: Session, name: string): Promise<void> {
+  const service = unaliased(await readAliases(session), name);
+  const text = `${name} is an alias of ${service}, so its clients get the settings of ${service}, and not these`;
+  if (service !== name) session.out.complain(printableLine(`Warning: ${text}`));
+}
+
 /** The service that a name leads to. It says on stderr if that is another one. */
 export async function followAlias(session: Session, name: string): Promise<string> {
   const service = unaliased(await readAliases(session), name);

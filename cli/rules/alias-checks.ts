@@ -2,6 +2,7 @@
 
 import { printableLine } from '../../common/printable-text.ts';
 import { type Instance, isServing } from '../../registry/records/instances/instance.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { ifAllowed } from '../exit-error.ts';
 import { listed } from '../format/columns.ts';
 import { recordedLeases, recordedReaders } from '../reads/node-read.ts';
@@ -12,6 +13,15 @@ import type { Session } from '../session.ts';
 export function hiddenText(alias: string, instances: readonly Instance[]): string | undefined {
   const ids = instances.filter(isServing).map(({ id }) => id);
   return ids.length === 0 ? undefined : `the alias hides the available instances of ${alias}: ${listed(ids)}`;
+}
+
+/** Callers that the intention of the alias refuses get in if the service enforces none. */
+export function unguardedText(
+  { alias, service }: Readonly<Record<'alias' | 'service', string>>,
+  isEnforced: (label: string) => boolean,
+): string | undefined {
+  if (!isEnforced(labelOfService(alias)) || isEnforced(labelOfService(service))) return undefined;
+  return `the enforced intention of ${alias} does not apply to ${service}, which enforces none`;
 }
 
 /** Undefined if all hosts obey aliases. An agent without DNS and proxy is known only by its release. */

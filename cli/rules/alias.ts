@@ -11,13 +11,13 @@ import { failure } from '../exit-error.ts';
 import { readAllLayouts } from '../reads/all-layouts.ts';
 import { similarServices } from '../reads/known-names.ts';
 import { readRows } from '../reads/registry-read.ts';
-import { routingOf } from '../reads/routing-read.ts';
+import { readRoutingIfAllowed, routingOf } from '../reads/routing-read.ts';
 import { deployerOf, withRoleAdvice } from '../role-advice.ts';
 import { isPlainServiceName, usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag } from '../verb.ts';
-import { hiddenText, warnOfOldHosts } from './alias-checks.ts';
+import { hiddenText, unguardedText, warnOfOldHosts } from './alias-checks.ts';
 
 const usage = 'set ALIAS SERVICE [--force] | list | remove ALIAS';
 
@@ -28,7 +28,11 @@ export const serviceAlias = defineVerb({
   details:
     'The alias works in DNS, at virtual addresses, in the proxy and in the health API. Rules, intentions and ACLs\n' +
     'are those of the service. "rollcall service callers ALIAS" lists the hosts that still use the alias.',
-  options: { force: flag('set the alias although it hides available instances, or its service has no instance') },
+  options: {
+    force: flag(
+      'set the alias although it hides available instances, or its service has no instance or less protection',
+    ),
+  },
   words: ['set', 'list', 'remove'],
   onlyReads: ({ args }) => args[0] === 'list' || args[0] === 'show',
   async run({ args: [action, ...names], values, session }) {
@@ -60,12 +64,15 @@ async function set(session: Session, { alias, service, isForced }: NewAlias): Pr
   if (problem !== undefined) throw failure(problem);
   const instances = byService((await readAllLayouts(session)).instances.map(({ instance }) => instance));
   const [target] = instances.get(labelOfService(service)) ?? [];
-  const objection =
-    hiddenText(alias, instances.get(label) ?? []) ??
-    (target === undefined ? `${service} has no instance${await similarServices(session, service)}` : undefined);
-  if (objection !== undefined && !isForced)
-    throw failure(`${objection}; nothing has changed, and --force overrides this check`);
-  if (objection !== undefined) session.out.complain(printableLine(`Warning: ${objection}`));
+  const { byLabel } = (await readRoutingIfAllowed(session)).table.intentions;
+  const objections = [
+    hiddenText(alias, instances.get(label) ?? []),
+    target === undefined ? `${service} has no instance${await similarServices(session, service)}` : undefined,
+    unguardedText({ alias, service }, (name) => byLabel.get(name)?.mode === 'enforce'),
+  ].filter((text) => text !== undefined);
+  if (objections.length > 0 && !isForced)
+    throw failure(`${objections.join('; ')}; nothing has changed, and --force overrides this`);
+  for (const text of objections) session.out.complain(printableLine(`Warning: ${text}`));
   // The health API tells spellings apart.
   const record = put(aliasRecords.key(label), aliasRecords.format({ service: target?.service ?? service }));
   // Two commands at once could make a chain.
@@ -86,6 +93,9 @@ async function removeAlias(session: Session, alias: string): Promise<void> {
 }
 
 async function list(session: Session): Promise<void> {
+  // Agents up to 0.6.0 have neither this fact nor the aliases.
+  if (session.agent && (await session.agent.facts(session.call())).hidesKeys === undefined)
+    throw failure('the agent of this host is too old to know aliases');
   const { table, unreadable } = routingOf((await readRows(session, aliasRecords.prefix)).rows);
   const aliases = [...table.aliases].map(([alias, service]) => ({ alias, service }));
   printService(session, {

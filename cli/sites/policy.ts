@@ -5,7 +5,7 @@ import { everyService, policyName } from '../../registry/records/routing/routing
 import { policyRecords, policyText, type ServicePolicy } from '../../registry/records/routing/service-policy.ts';
 import { storeOf } from '../cluster-call.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
-import { readServiceRouting } from '../reads/routing-read.ts';
+import { readServiceRouting, warnOfAlias } from '../reads/routing-read.ts';
 import { deployerOf, withRoleAdvice } from '../role-advice.ts';
 import { serviceOrAllOf, usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
@@ -41,6 +41,7 @@ async function set(session: Session, name: string, policy: ServicePolicy): Promi
     if (why !== undefined) throw new ExitError(exitCodes.error, `--failover: ${why}`);
   }
   await withRoleAdvice(policyRecords.put(storeOf(session), name, policy), deployerOf(name));
+  await warnOfAlias(session, name);
   print(session, `policy of ${name}: ${policyText(policy, session.words)}`, { service: name, ...policy });
 }
 

@@ -7,12 +7,13 @@ import { isDenied } from '../../common/client/is-denied.ts';
 import { defaultAgent } from '../../common/consul/own-agent.ts';
 import { signalMarked } from '../../common/host/marked-processes.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
 import { StartError } from '../../common/runtime/role.ts';
-import { polled, waitUntil } from '../../common/runtime/wait.ts';
+import { polled, sleep, waitUntil } from '../../common/runtime/wait.ts';
 import { takeConsulLock } from '../concurrency/consul-lock.ts';
 import { takeEtcdLock } from '../concurrency/etcd-lock.ts';
 import type { JobLock, LockWish } from '../concurrency/job-lock.ts';
-import { badArgs, ExitError, exitCodes, failure } from '../exit-error.ts';
+import { badArgs, ExitError, exitCodes, failure, RemoteError } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { type RunningCommand, startCommand } from '../terminal/child-command.ts';
 import { defineVerb, durationFlag, flag, type Invocation, textFlag } from '../verb.ts';
@@ -33,10 +34,12 @@ const options = {
     "take Consul's lock NAME through this agent, such as 127.0.0.1:8500; it needs no user of the cluster",
   ),
   'no-wait': flag(`exit with ${exitCodes.lockHeld} if somebody else holds the lock`),
-  timeout: durationFlag(
-    '0s',
-    `exit with ${exitCodes.lockHeld} if somebody else still holds the lock after this time (default: wait for ever)`,
-  ),
+  timeout: {
+    kind: 'duration',
+    default: undefined,
+    section: 'Flags',
+    help: `exit with ${exitCodes.lockHeld} if somebody else still holds the lock after this time (default: no limit)`,
+  },
   hold: durationFlag(
     '0s',
     'keep the lock until this time has passed since COMMAND began, so that a job on many hosts runs once; implies --no-wait',
@@ -61,11 +64,7 @@ export const lock = defineVerb({
     if (name === undefined) throw badArgs('lock takes a lock name argument and an optional command to execute');
     if (values.noWait && given.has('timeout')) throw badArgs('--no-wait cannot be combined with --timeout');
     if (values.hold > 0 && command.length === 0) throw badArgs('--hold needs a command');
-    const waitMs = given.has('timeout')
-      ? values.timeout
-      : values.noWait || values.hold > 0
-        ? 0
-        : Number.POSITIVE_INFINITY;
+    const waitMs = values.timeout ?? (values.noWait || values.hold > 0 ? 0 : Number.POSITIVE_INFINITY);
     const held = await take(invocation, { name, ttlSeconds: values.ttl, waitMs });
     try {
       if (command.length > 0)
@@ -133,15 +132,34 @@ async function holdForCommand(
     throw lockLost(name);
   }
   const { failure: problem, exitCode } = await command.ended;
-  const leftMs = holdEndMs - session.uptimeMs();
-  const unlocked = leftMs > 0 ? held.unlockAfter(leftMs) : held.unlock();
+  const unlocked = holdEndMs > session.uptimeMs() ? keepUntil(holdEndMs, { session, held, name }) : held.unlock();
   if (problem === undefined) {
     if (!(await unlocked)) throw lockLost(name);
     return 0;
   }
   // Reports the command's failure; if the lock cannot be released now, it expires.
-  await unlocked.catch(() => {});
+  await unlocked.catch((error: Error) => holdMs > 0 && session.out.complain(`Warning: ${error.message}`));
   throw new ExitError(exitCode, problem);
+}
+
+/** Outlasts a restart of the agent, or an election. */
+const keepPatienceMs = 30_000;
+const keepRetryMs = 500;
+
+async function keepUntil(
+  endMs: number,
+  { session, held, name }: Pick<CommandHold, 'held' | 'name' | 'session'>,
+): Promise<boolean> {
+  const { clock, uptimeMs } = session;
+  for (const lastMs = Math.min(endMs, uptimeMs() + keepPatienceMs); ; await sleep(clock, keepRetryMs)) {
+    try {
+      return await held.unlockAfter(Math.max(1, endMs - uptimeMs()));
+    } catch (error) {
+      if (uptimeMs() < lastMs) continue;
+      const text = `the command has ended, but the lock ${name} could not be kept, so it may run again`;
+      throw new RemoteError(exitCodes.error, `${text}: ${messageOf(error)}`);
+    }
+  }
 }
 
 function lockLost(name: string): ExitError {

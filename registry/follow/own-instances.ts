@@ -2,8 +2,9 @@
 // health overrides what it has (catalog/own-checks.ts): the agent still checks its instances, and
 // the clients of this host must not get one that it knows to be dead.
 
+import { fixedTags } from '../records/instances/checked-tags.ts';
 import type { Instance } from '../records/instances/instance.ts';
-import { parseInstance, parseKey } from '../records/layouts/key-layout.ts';
+import { instanceKey, parseInstance, parseKey } from '../records/layouts/key-layout.ts';
 import type { Datacenter } from './datacenter.ts';
 
 /** Values by key; undefined for a key that is no longer wanted. */
@@ -16,14 +17,17 @@ export class OwnInstances {
   /** Keys that the agent has removed, and the catalog still has. */
   readonly #removed = new Set<string>();
   #isStale = false;
+  /** That of the agent; undefined if this process has none. */
+  #node: string | undefined;
 
   constructor(home: Pick<Datacenter, 'catalog' | 'freshness'>) {
     this.#home = home;
   }
 
   /** Returns whether an answer has changed. */
-  set(records: OwnRecords): boolean {
+  set(records: OwnRecords, node: string): boolean {
     const { catalog } = this.#home;
+    this.#node = node;
     const keys: string[] = [];
     for (const [name, record] of records) {
       if (parseKey(name).kind !== 'instance') continue;
@@ -43,7 +47,19 @@ export class OwnInstances {
     for (const key of this.#removed) if (!catalog.hasInstance(key)) this.#removed.delete(key);
     const wasStale = this.#isStale;
     this.#isStale = freshness === 'stale';
-    if (this.#isStale && !wasStale) this.#overrule([...this.#values.keys(), ...this.#removed]);
+    if (!this.#isStale || wasStale) return;
+    this.#overrule([...this.#values.keys(), ...this.#removed]);
+    this.#dropUnconfirmedTags();
+  }
+
+  /** A saved copy has the tags of the last run. An agent that does not know its address yet has no records to correct them. */
+  #dropUnconfirmedTags(): void {
+    const { catalog } = this.#home;
+    for (const instance of this.#node === undefined ? [] : catalog.instancesOn(this.#node)) {
+      const key = Buffer.from(instanceKey(instance.service, instance.slot)).toString('latin1');
+      if (instance.tagChecks === undefined || this.#values.has(key) || this.#removed.has(key)) continue;
+      catalog.overrule([[key, { ...instance, tags: fixedTags(instance) }]]);
+    }
   }
 
   #overrule(keys: readonly string[]): boolean {

@@ -143,7 +143,15 @@ export class UsageIndex {
   /** Ordered by host. */
   callers(service: string): Caller[] {
     const keyOf = ({ record, remote = '', use }: Sighting): string =>
-      [remote, record.node, use.caller?.service, use.caller?.evidence, use.how, use.datacenter, use.alias].join('\n');
+      [
+        remote,
+        record.node,
+        use.caller?.service,
+        use.caller?.evidence,
+        use.how,
+        use.datacenter,
+        use.alias ?? use.name,
+      ].join('\n');
     const label = labelOfService(service);
     return groups([...(this.#sightings.get(label) ?? []), ...(this.#byAlias.get(label) ?? [])], keyOf).map((all) => {
       const [{ record, remote, use }] = all;
@@ -153,7 +161,7 @@ export class UsageIndex {
         hostServices: remote === undefined ? this.servicesOn(record.node) : [],
         caller: use.caller,
         how: use.how,
-        alias: use.alias,
+        alias: all.at(-1)!.use.alias,
         tags: distinct(all.flatMap(({ use: { tag = '' } }) => (tag === wrongTag ? [] : tag))),
         datacenter: use.datacenter ?? record.datacenter,
         ...latest(all),

@@ -1,10 +1,12 @@
 // What a job on a host does without credentials of its own: keys, locks and variables, all through the agent.
 
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import test from 'ava';
 import { holderRows, modeRow } from '../access/acl/records.ts';
 import { eventually } from '../harness/eventually.ts';
 import { foundCluster, hostNode } from '../harness/joined-cluster.ts';
-import { execute, rollcallBin, spawnRollcall } from '../harness/rollcall.ts';
+import { execute, memoryDirectory, rollcallBin, spawnRollcall } from '../harness/rollcall.ts';
 import { withTools } from '../harness/tools.ts';
 import { runToEnd } from './verb-run.ts';
 
@@ -89,6 +91,9 @@ test('the ACLs of the agent decide about keys and variables, and a partial list 
   const { stderr, stdout } = await run('app/open');
   t.true(stdout.includes(`<db  ${process.env.PATH}>`), stdout + stderr);
   t.regex(stdout + stderr, /app\/open\/PATH is left out: a key may not set PATH/);
+  const file = join(memoryDirectory(t), 'token');
+  writeFileSync(file, 'job\n');
+  t.regex((await run('app/open', { CONSUL_HTTP_TOKEN_FILE: file })).stdout, /<db /);
   t.like(await run('app'), { code: 1, stdout: '' });
   t.regex((await run('app/open', {})).stderr, /no key below it, or ACLs hide them all/);
 });
@@ -137,6 +142,25 @@ test('a job is stopped when its Consul lock is deleted, or its agent stays away'
     t.is((await job.ended).code, 75, name);
   }
   t.is((await rollcall(['lock', `--agent=${hosts[1].endpoint}`, '--no-wait', 'away', '--', 'true'])).code, 73);
+});
+
+test('a job that ends while its agent restarts still keeps its lock', async (t) => {
+  const { hosts } = await site(t);
+  const gate = join(memoryDirectory(t), 'gate');
+  const lock = (host: number) => ['lock', `--agent=${hosts[host].endpoint}`, '--ttl=60', '--hold=1h', 'nightly', '--'];
+  const job = spawnRollcall(t, [
+    ...lock(0),
+    'sh',
+    '-c',
+    `echo began; until [ -e ${gate} ]; do sleep 0.1; done; echo ended`,
+  ]);
+  await job.waitFor('began');
+  await hosts[0].process.end('SIGTERM');
+  writeFileSync(gate, '');
+  await job.waitFor('ended');
+  await hosts[0].start();
+  t.is((await job.ended).code, 0);
+  t.is((await rollcall([...lock(1), 'true'])).code, 73);
 });
 
 test('a user who is refused learns of --agent, and gets no other lock instead', async (t) => {

@@ -1,7 +1,7 @@
 // One node: its facts, its drain, and its instances, worst first, each with the way to its service.
 
 import { shellWord } from '../../common/shell-word.ts';
-import { flags, nodes, nowMs, past, place, shownServices } from '../browser/state.ts';
+import { flags, hello, nodes, nowMs, past, place, shownServices } from '../browser/state.ts';
 import { nodeAction } from '../model/instance-actions.ts';
 import { nodeInstances } from '../model/node-matrix.ts';
 import { hashOf } from '../model/place.ts';
@@ -23,6 +23,8 @@ export function NodeDetails() {
     Release: releases.get(item),
     Labels: node?.labels?.join(' '),
   };
+  // The cluster lets no host's own credentials drain a whole node.
+  const isSecuredHost = hello.value?.role === 'agent' && Boolean(hello.value.access?.cert ?? hello.value.access?.user);
   const isKnown = past.value !== undefined || nodes.value.has(item);
   const instances = nodeInstances(shownServices.value, item);
   return (
@@ -75,11 +77,11 @@ export function NodeDetails() {
       {past.value !== undefined || (node === undefined && instances.length === 0) ? null : (
         <>
           <h3>{node?.isDrained ? 'It is drained' : 'Drain it, for example to restart the host'}</h3>
-          {mayDrain && node ? (
+          {mayDrain && node && !isSecuredHost ? (
             <ConfirmedActions key={item} actions={[nodeAction(item, node.isDrained === true)]} />
           ) : null}
-          <p class="note">This command drains it, and waits until no client gets its instances:</p>
-          <Command text={`rollcall node drain ${shellWord(item)}${flags.value}`} />
+          {node?.isDrained ? null : <p class="note">This command also waits until no client gets its instances:</p>}
+          <Command text={`rollcall node drain ${shellWord(item)}${node?.isDrained ? ' --undo' : ''}${flags.value}`} />
         </>
       )}
     </aside>

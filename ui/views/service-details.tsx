@@ -62,10 +62,17 @@ export function ServiceDetails() {
 }
 
 function Content({ details }: { readonly details: Details }) {
-  const { label, name, instances, total, gone, dns, rules, virtual, command } = details;
+  const { aliases, aliasOf, label, name, instances, total, gone, dns, rules, virtual, command } = details;
   useReloads(loader, reloadPeriodMs);
   return (
     <>
+      {aliasOf === undefined ? null : (
+        <p class="note">
+          This name is an alias of <bdi>{line(aliasOf)}</bdi>. Its clients get the instances and settings of that
+          service.
+        </p>
+      )}
+      {aliases === undefined ? null : <p class="note">Aliases: {aliases.map(line).join(', ')}</p>}
       <ol class="instances">
         {instances.map((instance, index) => (
           <Instance
@@ -78,9 +85,9 @@ function Content({ details }: { readonly details: Details }) {
         ))}
       </ol>
       {total > instances.length ? <p class="note">{total - instances.length} more, in no worse state.</p> : null}
-      {rules === undefined ? null : <Rules rules={rules} />}
-      <SplitActions details={details} onChange={() => loader.reload()} />
-      <IntentionFacts intention={details.intention} />
+      {rules === undefined || aliasOf ? null : <Rules rules={rules} />}
+      {aliasOf ? null : <SplitActions details={details} onChange={() => loader.reload()} />}
+      {aliasOf ? null : <IntentionFacts intention={details.intention} />}
       {datacenter === '' ? <Traffic label={label} /> : null}
       <Callers label={label} />
       {gone.length === 0 ? null : (

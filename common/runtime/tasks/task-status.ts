@@ -28,8 +28,8 @@ export interface StatusOptions {
   readonly isPatient?: boolean;
   /** Whether the owner reports this error to operators, so that only the metric shows it. */
   readonly isReported?: (error: unknown) => boolean;
-  /** Whether the owner has logged this error, because the work that has failed is not retried. */
-  readonly isLogged?: (error: unknown) => boolean;
+  /** Whether the work that has failed is not retried. The owner has logged that, and the failure counts as lasting. */
+  readonly isFinal?: (error: unknown) => boolean;
 }
 
 export class TaskStatus {
@@ -64,21 +64,21 @@ export class TaskStatus {
     if (this.#isClosed) return;
     const { clock, log, tasks } = this.#environment;
     const { fields, isPatient, isReported } = this.#options;
-    const before = this.failure;
+    const [before, isFinal] = [this.failure, this.#options.isFinal?.(error) ?? false];
     if (before === undefined) this.#failingSinceMs = clock.monotonicMs();
     const failure: TaskFailure = {
       task: this.name,
       error: messageOf(error),
       code: codeOf(error),
       sinceMs: before?.sinceMs ?? clock.wallMs(),
-      isLasting: clock.monotonicMs() - this.#failingSinceMs >= lastingMs,
+      isLasting: isFinal || clock.monotonicMs() - this.#failingSinceMs >= lastingMs,
       isReported: isReported?.(error) ?? false,
     };
     this.failure = failure;
     const isSerious = failure.isLasting || !(isPatient || isOutage(failure));
     // Each kind of error is logged once, except for an outage that interrupts another failure.
     const isNews = this.#loggedCode === undefined || (this.#loggedCode !== failure.code && !isOutage(failure));
-    const isLogged = isSerious && isNews && !failure.isReported && !this.#options.isLogged?.(error);
+    const isLogged = isSerious && isNews && !failure.isReported && !isFinal;
     if (isLogged) this.#loggedCode = failure.code;
     const advice = adviceFor(failure);
     const details = { error: failure.error, ...fields, ...(advice && { advice }) };

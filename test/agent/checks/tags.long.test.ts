@@ -85,6 +85,24 @@ test('after a restart, an instance lacks its tag until the check has passed agai
   }
 });
 
+test('nor does it get the tag from the saved registry, if the host restarts while the cluster is away', async (t) => {
+  t.timeout(120_000);
+  const [core] = await foundCluster(t, 1);
+  const db = { service: 'db', id: 'db', port: 5432, checks: [{ ttl: '1h', tag: 'primary' }] };
+  const host = await joinedHost(t, core, 'a', { 'db.json': db });
+  await host.api('/v1/agent/check/pass/service:db:ttl', {});
+  await eventually('the tag', async () => (await host.ports('primary.db.service')) === '5432');
+  await core.process.end('SIGKILL');
+  await host.running.end('SIGTERM');
+  // Without the flag, only the cluster can tell the host its address.
+  await startRollcall(
+    t,
+    host.args.filter((flag) => !flag.startsWith('--advertise')),
+  );
+  await eventually('the saved copy', async () => (await host.ports('db.service')) === '5432');
+  t.is(await host.ports('primary.db.service'), 'ENOTFOUND');
+});
+
 test('a warning of the node keeps its instances, unless the policy says otherwise', async (t) => {
   t.timeout(120_000);
   const [core] = await foundCluster(t, 1);

@@ -94,6 +94,27 @@ test('the ACLs of the service decide, and those of the alias do not', async (t) 
   t.is(await caller.ports('basket.service'), 'ENOTFOUND');
 });
 
+test('nobody takes the intention of an alias for one that applies', async (t) => {
+  const { caller, core, refused, run } = await shop(t);
+  await core.run('put', '/rollcall/routing/intentions/bag', JSON.stringify({ mode: 'enforce', callers: ['billing'] }));
+  await refused('service alias set bag cart', /intention of bag does not apply to cart, which enforces none/);
+  await run('service alias set bag cart --force');
+  for (const line of [
+    'intention revoke billing bag --timeout=1s',
+    'intention show bag',
+    'intention list',
+    'service policy set bag',
+  ]) {
+    t.regex(
+      (await runToEnd([...core.flags(), ...line.split(' ')])).stderr,
+      /Warning: bag is an alias of cart, so/,
+      line,
+    );
+  }
+  await eventually('the dashboard', async () => (await caller.json('/ui/data/service/cart')).aliases?.join() === 'bag');
+  t.like(await caller.json('/ui/data/service/bag'), { message: 'this name is an alias of cart' });
+});
+
 test('apply and export have aliases, with the checks of the command', async (t) => {
   const { core, refused, run } = await shop(t);
   const file = join(memoryDirectory(t), 'settings.yaml');
