@@ -113,6 +113,7 @@ test('the table of the stored value has the fields that are stored', (t) => {
       'origin',
       'sourceNode',
       'servesWarning',
+      'tagChecks',
     ].toSorted(),
   );
 });
