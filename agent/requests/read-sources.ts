@@ -131,7 +131,10 @@ function serviceSource(registry: RegistrySource, { name, query: { index }, read 
     index: () =>
       datacenter === undefined
         ? resolver.indexOf(query)
-        : Math.max(...resolver.namesOf(query).map((each) => indexOf(catalog, read, each))),
+        : resolver.indexIn(
+            datacenter,
+            Math.max(...resolver.namesOf(query).map((each) => indexOf(catalog, read, each))),
+          ),
     subscribe: (listener) => resolver.subscribe(query, listener),
   };
 }

@@ -77,6 +77,10 @@ function checkAliases(plans: readonly ServicePlan[], instances: Instances): Obje
     const [alias, service, place] = [plan.service, plan.after.alias?.service, placeIn(plan, 'alias-of')];
     if (service === undefined || changeOf(plan, 'alias') === undefined) return [];
     const [chain, hidden] = [chainProblem(aliases, { alias, service }), hiddenText(alias, instances.get(alias) ?? [])];
+    // A new alias may come before its service, as on an empty cluster. One that works must not be led astray.
+    const before = plan.stored.records.alias?.service;
+    const isWorking = before !== undefined && instances.has(labelOfService(before));
+    const empty = `${service} has no instance${isWorking ? `, but ${before} has` : ' yet'}`;
     return [
       ...at(place, 'error', chain === undefined ? [] : [chain]),
       ...at(
@@ -84,7 +88,7 @@ function checkAliases(plans: readonly ServicePlan[], instances: Instances): Obje
         'refusal',
         [hidden, unguardedText({ alias, service }, (name) => enforced.has(name))].filter((it) => it !== undefined),
       ),
-      ...at(place, 'warning', instances.has(labelOfService(service)) ? [] : [`${service} has no instance yet`]),
+      ...at(place, isWorking ? 'refusal' : 'warning', instances.has(labelOfService(service)) ? [] : [empty]),
     ];
   });
 }

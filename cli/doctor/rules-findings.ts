@@ -2,6 +2,7 @@
 
 import { shellWord } from '../../common/shell-word.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import type { ReaderRecord } from '../../registry/records/reports/reader-record.ts';
 import { policyName } from '../../registry/records/routing/routing-keys.ts';
 import { type Aliases, chainProblem } from '../../registry/records/routing/service-alias.ts';
@@ -48,8 +49,10 @@ async function aliasFindings(session: Session, aliases: Aliases, instances: read
   const [own, old] = [byService(instances), await oldHostsText(session)];
   const findings = [...aliases].flatMap(([alias, service]) => {
     const text = chainProblem(aliases, { alias, service }) ?? hiddenText(alias, own.get(alias) ?? []);
-    const advice = `let only ${service} have instances, or run "rollcall service alias remove ${shellWord(alias)}"`;
-    return text === undefined ? [] : warning('aliases', text, advice);
+    const remove = `run "rollcall service alias remove ${shellWord(alias)}"`;
+    if (text !== undefined) return warning('aliases', text, `let only ${service} have instances, or ${remove}`);
+    if (own.has(labelOfService(service))) return [];
+    return warning('aliases', `${alias} leads to ${service}, which has no instance here`, `start one, or ${remove}`);
   });
   return [...shortened(findings), ...(old === undefined ? [] : [warning('aliases', old, 'upgrade them')])];
 }

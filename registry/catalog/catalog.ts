@@ -319,6 +319,7 @@ export class Catalog implements Versioned {
     for (const label of intentions.switched) this.#entries.amendAgain({ label }, revision);
     // Clients that wait for a change of this name get another service now.
     for (const label of changedAliases) this.#entries.touchService(label, revision);
+    if (changedAliases.size > 0) this.routing.aliasRevision = revision;
     intentions.switched.clear();
     changedAliases.clear();
   }

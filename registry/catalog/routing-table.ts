@@ -35,6 +35,8 @@ export class RoutingTable {
   readonly intentions = new IntentionTable();
   /** The labels of the aliases that have come, gone or changed. The catalog empties it. */
   readonly changedAliases = new Set<string>();
+  /** The revision of the latest such change, or 0. The catalog sets it. */
+  aliasRevision = 0;
   readonly #prefix: string;
   readonly #octets: Buffer;
   readonly #rows = new Map<string, Row>();

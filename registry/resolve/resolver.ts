@@ -63,6 +63,8 @@ export class Resolver implements Versioned {
   readonly #placements: Placements;
   readonly #watches = new Set<Watch>();
   #timers: readonly Timer[] = [];
+  /** The revisions of our cluster and of the others when one of our aliases last changed. */
+  #aliasChange = { own: 0, remote: new Map<string, number>() };
   #routingVersion = 0;
   #states = '';
   #isClosed = false;
@@ -151,17 +153,30 @@ export class Resolver implements Versioned {
   }
 
   /**
-   * A number that grows whenever the answer changes. For a named datacenter it is a revision of that
+   * A number that grows whenever the answer changes. For a named datacenter it follows the revisions of that
    * cluster. The revisions of several clusters have no order, so otherwise it is this process's own.
    */
   indexOf(query: Query): number {
     const datacenter = this.#pinnedTo(query);
     const indexOf = (service: string): number => {
       const label = labelOfService(service);
-      if (datacenter !== undefined) return this.#sourceOf(datacenter)?.catalog.serviceRevision(label) ?? 0;
-      return this.#placements.of(service, label, true)?.version ?? this.#placements.absentVersion;
+      if (datacenter === undefined)
+        return this.#placements.of(service, label, true)?.version ?? this.#placements.absentVersion;
+      return this.indexIn(datacenter, this.#sourceOf(datacenter)?.catalog.serviceRevision(label) ?? 0);
     };
     return Math.max(...this.namesOf(query).map(indexOf));
+  }
+
+  /**
+   * The index for the revision of a service in a datacenter. Our aliases apply there too, but change none of its
+   * revisions. So each change of one counts as a change of all its services, and raises all later indexes.
+   */
+  indexIn(datacenter: string, revision: number): number {
+    const source = this.#sourceOf(datacenter);
+    if (source === undefined || source === this.#own) return revision;
+    const { own, remote } = this.#aliasChange;
+    // A cluster that was restored has smaller revisions again.
+    return own + Math.max(revision, Math.min(remote.get(datacenter) ?? 0, source.catalog.revision));
   }
 
   /** The names whose changes concern a question: its own, and for an alias also that of the service. */
@@ -287,15 +302,22 @@ export class Resolver implements Versioned {
   }
 
   #followRouting(): void {
+    const { aliasRevision } = this.#own.catalog.routing;
+    const hasNewAliases = aliasRevision !== this.#aliasChange.own;
+    if (hasNewAliases) {
+      const remote = new Map(this.#all().map(({ catalog, name }) => [name, catalog.revision]));
+      this.#aliasChange = { own: aliasRevision, remote };
+    }
     this.#placements.reconsider();
     const hasPolicies = this.#own.catalog.routing.policies.size > 0;
     for (const service of (hasPolicies && this.#options.usedServices?.()) || []) {
       this.#placements.of(service, labelOfService(service));
     }
     for (const watch of [...this.#watches]) {
+      if (!this.#watches.has(watch)) continue;
       const source = this.#sourceOf(watch.datacenter);
-      if (source === watch.source || !this.#watches.has(watch)) continue;
-      this.#attach(watch, source);
+      if (source !== watch.source) this.#attach(watch, source);
+      else if (!hasNewAliases) continue;
       watch.listener();
     }
   }

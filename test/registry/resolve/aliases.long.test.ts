@@ -8,7 +8,7 @@ import { runToEnd } from '../../cli/verb-run.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { foundCluster } from '../../harness/joined-cluster.ts';
 import { memoryDirectory } from '../../harness/rollcall.ts';
-import { startHost, startWeb } from '../sites/real-sites.ts';
+import { commands, startCore, startHost, startWeb } from '../sites/real-sites.ts';
 
 async function shop(t) {
   t.timeout(180_000);
@@ -59,28 +59,55 @@ test('an alias leads to its service in DNS, the proxy, the API and queries, with
   t.regex(await run('doctor').catch(({ message }) => message), /aliases: the alias hides the available instances/);
 });
 
+/** Makes a change, and waits for its result with blocking queries whose index must grow. */
+async function follower(t, caller, path: string) {
+  let index = Number((await caller.api(path)).headers.get('x-consul-index'));
+  return async (change: () => Promise<unknown>, expected: string) => {
+    let answer = caller.api(`${path}index=${index}&wait=60s`);
+    await change();
+    await eventually(`${path} ${expected}`, async () => {
+      const response = await answer;
+      const next = Number(response.headers.get('x-consul-index'));
+      t.true(next > index, `${path} ${expected}: ${next} after ${index}`);
+      index = next;
+      if (idsOf(await response.json()) === expected) return true;
+      answer = caller.api(`${path}index=${index}&wait=60s`);
+      return false;
+    });
+  };
+}
+
 test('blocking queries wake when an alias comes or goes, and when its service changes', async (t) => {
   const { caller, home, run } = await shop(t);
   for (const path of ['/v1/health/service/basket?', '/v1/health/service/basket?policy&']) {
-    let index = Number((await caller.api(path)).headers.get('x-consul-index'));
-    const follows = async (change: () => Promise<unknown>, expected: string) => {
-      let answer = caller.api(`${path}index=${index}&wait=60s`);
-      await change();
-      await eventually(`${path} ${expected}`, async () => {
-        const response = await answer;
-        const next = Number(response.headers.get('x-consul-index'));
-        t.true(next > index);
-        index = next;
-        if (idsOf(await response.json()) === expected) return true;
-        answer = caller.api(`${path}index=${index}&wait=60s`);
-        return false;
-      });
-    };
+    const follows = await follower(t, caller, path);
     await follows(() => run('service alias set basket cart --force'), 'v1,v2');
     await follows(() => home.api('/v1/agent/service/register', { Name: 'cart', ID: 'v3', Port: 3 }), 'v1,v2,v3');
     await follows(() => home.api('/v1/agent/service/deregister/v3', {}), 'v1,v2');
     await follows(() => run('service alias remove basket'), 'old');
   }
+});
+
+test('blocking queries of another datacenter follow our aliases too', async (t) => {
+  t.timeout(180_000);
+  const [core, farCore] = await Promise.all([startCore(t), startCore(t)]);
+  const [here, there] = await Promise.all([
+    startHost(t, core, '--node=a1'),
+    startHost(t, farCore, '--node=b1', '--datacenter=dc2'),
+  ]);
+  const register = (Name: string, ID: string, Port = 1) => there.api('/v1/agent/service/register', { Name, ID, Port });
+  await register('basket', 'old');
+  const { ok } = commands(t, core);
+  await ok(`datacenter add dc2 --urls ${there.gateway}`);
+  const path = '/v1/health/service/basket?dc=dc2&';
+  await eventually('the datacenter', async () => (await (await here.api(path)).text()).includes('"old"'));
+  const follows = await follower(t, here, path);
+  await follows(() => ok('service alias set basket cart --force'), '');
+  // The revision of cart leaves that of basket far behind.
+  for (let port = 1; port <= 20; port++) await register('cart', 'v1', port);
+  await follows(() => register('cart', 'v2'), 'v1,v2');
+  await follows(() => ok('service alias remove basket'), 'old');
+  await follows(() => register('basket', 'older'), 'old,older');
 });
 
 test('the ACLs of the service decide, and those of the alias do not', async (t) => {
@@ -125,6 +152,11 @@ test('apply and export have aliases, with the checks of the command', async (t) 
   t.is(await run(`apply -f ${file} --force`), 'alias of basket: leads to cart\n1 service changed\n');
   t.is(await run('export'), 'services:\n  basket:\n    alias-of: cart\n');
   t.is(await run(`apply -f ${file}`), 'no differences\n');
+  writeFileSync(file, 'services: {basket: {alias-of: car}}');
+  await refused(`apply -f ${file}`, /car has no instance, but cart has.*--force overrides/s);
+  writeFileSync(file, 'services: {sack: {alias-of: car}}');
+  await run(`apply -f ${file}`);
+  t.regex(await run('doctor').catch(({ message }) => message), /sack leads to car, which has no instance/);
   writeFileSync(file, 'services: {cart: {rules: {}}}');
   t.regex(await run(`apply -f ${file} --prune`), /alias of basket: no longer leads to cart/);
 
