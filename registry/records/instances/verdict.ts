@@ -53,6 +53,7 @@ export interface Circumstances {
 
 interface Finding {
   readonly isBad: boolean;
+  readonly isOnlyWarning?: boolean;
   readonly sinceMs?: number | undefined;
   readonly evidence: string;
   readonly advice?: string;
@@ -69,12 +70,17 @@ export function verdictOf(instance: Instance, circumstances: Circumstances = {})
     held: holdFinding(instance.hold, words),
   };
   const excused = serving ? 'warning' : 'broken';
+  // A hold explains why an instance is answered, and beside a maintenance or a drain, a warning is not the cause.
+  const isNoCause: Partial<Record<LinkName, boolean>> = {
+    lease: instance.hold !== undefined,
+    checks: findings.maintenance.isBad && findings.checks.isOnlyWarning === true,
+    held: true,
+  };
   const chain = linkNames
     .filter((link) => link !== 'answered')
     .map((link): ChainLink => {
       const { isBad, sinceMs, evidence, advice = '' } = findings[link];
-      // A hold explains why an instance is answered. It never keeps one out.
-      const bad = link === 'held' || (link === 'lease' && instance.hold !== undefined) ? 'warning' : excused;
+      const bad = isNoCause[link] ? 'warning' : excused;
       return { link, state: isBad ? bad : 'ok', sinceMs, evidence, advice };
     });
   const answered: ChainLink = {
@@ -130,6 +136,7 @@ function checksFinding({ id: instanceId, status, checks, since, hold }: Instance
     const times = failing.flatMap((check) => check.since ?? []);
     return {
       isBad: true,
+      isOnlyWarning: worst.status === 'warning',
       sinceMs: times.length === 0 ? since : Math.min(...times),
       evidence: failing.map((check) => checkEvidence(check, instanceId)).join('; '),
       advice: checkAdvice(worst),

@@ -50,6 +50,13 @@ const cases: readonly {
 }[] = [
   { title: 'a passing instance', instance: {}, link: undefined },
   {
+    title: 'a maintenance beside a warning',
+    instance: { status: 'critical', checks: [{ ...slow, ofNode: true }, maintenance] },
+    link: 'maintenance',
+    sinceMs: 300,
+    problem: /in maintenance: new disk/,
+  },
+  {
     title: 'a failing check, with the time of the first one',
     instance: { status: 'critical', checks: [slow, refused] },
     link: 'checks',
