@@ -41,6 +41,8 @@ export interface ServiceRow {
   readonly nodes: readonly string[];
   /** One letter for each instance (`letterOf`). */
   readonly states: string;
+  /** The positions in the lists of the instances that are available despite a warning; absent if there are none. */
+  readonly tolerated?: readonly number[];
   readonly tags: readonly string[];
   readonly changed?: number;
   readonly problem?: RowProblem;

@@ -79,6 +79,7 @@ export function judgedRow(label: string, name: string, judged: readonly Judged[]
   const worst = others.reduce((known, next) => (isWorse(next, known) ? next : known), first);
   const changed = judged.reduce((latest, { since = 0 }) => Math.max(latest, since), 0);
   const errors = shown.flatMap((each, index) => (each.errors === undefined ? [] : { ...each.errors, index }));
+  const tolerated = shown.flatMap(({ isServing, state }, index) => (isServing && state === 'warning' ? index : []));
   return {
     label,
     name,
@@ -87,6 +88,7 @@ export function judgedRow(label: string, name: string, judged: readonly Judged[]
     ids: shown.map(({ id }) => id),
     nodes: shown.map(({ node }) => node),
     states: shown.map(({ state }) => letterOf(state)).join(''),
+    ...(tolerated.length === 0 ? {} : { tolerated }),
     tags: [],
     ...(changed === 0 ? {} : { changed }),
     ...(worst === undefined || worst.state === 'passing' ? {} : { problem: rowProblem(worst) }),

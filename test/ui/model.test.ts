@@ -2,13 +2,14 @@
 
 import test from 'ava';
 import { instanceStates, letterOf, stateOfLetter } from '../../registry/overview/instance-state.ts';
+import { judgedRow } from '../../registry/overview/service-row.ts';
 import { bytesText } from '../../ui/model/bytes-text.ts';
 import { clusterFlags } from '../../ui/model/cli-command.ts';
 import { drainText } from '../../ui/model/drain-text.ts';
 import { jsonLayout } from '../../ui/model/json-layout.ts';
 import { lineDiff } from '../../ui/model/line-diff.ts';
 import { marksMax, marksOf } from '../../ui/model/mark-shapes.ts';
-import { nodeMatrix } from '../../ui/model/node-matrix.ts';
+import { nodeInstances, nodeMatrix } from '../../ui/model/node-matrix.ts';
 import { hashOf, placeOf } from '../../ui/model/place.ts';
 import { line, lines, short } from '../../ui/model/shown-text.ts';
 import { steadyOrder } from '../../ui/model/steady-order.ts';
@@ -106,6 +107,20 @@ test('the services that do not fit beside the nodes are ok only if all of them a
   };
   t.true(matrixOf(60));
   t.false(matrixOf(61));
+});
+
+test('a node counts an instance with a warning as available only if clients get it', (t) => {
+  const warned = { slot: '', since: 1, state: 'warning', problem: () => 'node check disk: 81 %' } as const;
+  const row = judgedRow('web', 'web', [
+    { ...warned, id: '1', node: 'a', isServing: true },
+    { ...warned, id: '2', node: 'b', isServing: false },
+  ]);
+  const services = new Map([['web', row]]);
+  t.like(nodeMatrix({ services, nodes: new Map() }).rows, [
+    { name: 'a', answered: 1, total: 1 },
+    { name: 'b', answered: 0, total: 1 },
+  ]);
+  t.like(nodeInstances(services, row.problem.node), [{ problem: 'node check disk: 81 %' }]);
 });
 
 test('sizes have at most three digits', (t) => {

@@ -35,22 +35,22 @@ export interface NodeMatrix {
 const columnsMax = 60;
 
 export function nodeMatrix({ services, nodes }: Pick<Overview, 'services' | 'nodes'>): NodeMatrix {
-  const found = new Map<string, { letters: string; cells: Map<string, string> }>();
-  for (const name of nodes.keys()) found.set(name, { letters: '', cells: new Map() });
+  const found = new Map<string, { answered: number; total: number; cells: Map<string, string> }>();
+  for (const name of nodes.keys()) found.set(name, { answered: 0, total: 0, cells: new Map() });
   for (const row of services.values()) {
     const { label, nodes: places } = row;
-    const states = markLetters(row);
+    const [states, tolerated] = [markLetters(row), new Set(row.tolerated)];
     for (const [index, name] of places.entries()) {
-      const node = cached(found, name, () => ({ letters: '', cells: new Map() }));
+      const node = cached(found, name, () => ({ answered: 0, total: 0, cells: new Map() }));
       const letter = states[index]!;
-      node.letters += letter;
+      node.total++;
+      if (answeredLetters.has(letter) || tolerated.has(index)) node.answered++;
       node.cells.set(label, (node.cells.get(label) ?? '') + letter);
     }
   }
   const ordered = worstFirst(services);
-  const rows = [...found].map(([name, { letters, cells }]) => {
+  const rows = [...found].map(([name, { answered, cells, total }]) => {
     const node = nodes.get(name);
-    const answered = [...letters].filter((letter) => answeredLetters.has(letter)).length;
     return {
       name,
       address: node?.address ?? '',
@@ -60,7 +60,7 @@ export function nodeMatrix({ services, nodes }: Pick<Overview, 'services' | 'nod
       labels: node?.labels ?? [],
       isDrained: node?.isDrained === true,
       answered,
-      total: letters.length,
+      total,
       cells,
     };
   });
@@ -113,6 +113,8 @@ export interface NodeInstance {
   readonly service: string;
   readonly id: string;
   readonly state: Mark;
+  /** The overview has it only for the worst instance of each service. */
+  readonly problem: string | undefined;
 }
 
 /** The instances on a node, worst first. */
@@ -122,7 +124,10 @@ export function nodeInstances(services: Overview['services'], node: string): rea
     const { label, name, ids, nodes } = row;
     const states = markLetters(row);
     for (const [index, place] of nodes.entries()) {
-      if (place === node) found.push({ label, service: name, id: ids[index]!, state: markOfLetter(states[index]!) });
+      if (place !== node) continue;
+      const id = ids[index]!;
+      const problem = row.problem?.node === node && row.problem.id === id ? row.problem.text : undefined;
+      found.push({ label, service: name, id, state: markOfLetter(states[index]!), problem });
     }
   }
   return found.sort((a, b) => markSeverity(b.state) - markSeverity(a.state) || (a.label < b.label ? -1 : 1));

@@ -2,6 +2,7 @@
 
 import { shellWord } from '../../common/shell-word.ts';
 import { flags, hello, nodes, nowMs, past, place, shownServices } from '../browser/state.ts';
+import { clusterFlags } from '../model/cli-command.ts';
 import { nodeAction } from '../model/instance-actions.ts';
 import { nodeInstances } from '../model/node-matrix.ts';
 import { hashOf } from '../model/place.ts';
@@ -25,6 +26,9 @@ export function NodeDetails() {
   };
   // The cluster lets no host's own credentials drain a whole node.
   const isSecuredHost = hello.value?.role === 'agent' && Boolean(hello.value.access?.cert ?? hello.value.access?.user);
+  const cacert = hello.value?.access?.cacert;
+  const access = { ...(cacert === undefined ? {} : { cacert }), user: 'USER' };
+  const drainFlags = isSecuredHost ? clusterFlags({ ...hello.value, access }, location.origin) : flags.value;
   const isKnown = past.value !== undefined || nodes.value.has(item);
   const instances = nodeInstances(shownServices.value, item);
   return (
@@ -64,13 +68,14 @@ export function NodeDetails() {
         <p class="note">{isKnown ? 'It has no instances.' : 'No agent and no instance names this node.'}</p>
       ) : null}
       <ol class="entries on-node">
-        {instances.map(({ label, service, id, state }) => (
+        {instances.map(({ label, service, id, state, problem }) => (
           <li key={`${label} ${id}`}>
             <StateWord state={state} />
             <a href={hashOf({ view: 'services', item: label })}>
               <bdi>{line(service)}</bdi>
             </a>
             <bdi>{line(id)}</bdi>
+            {problem ? <bdi class="cause">{line(problem)}</bdi> : null}
           </li>
         ))}
       </ol>
@@ -81,7 +86,7 @@ export function NodeDetails() {
             <ConfirmedActions key={item} actions={[nodeAction(item, node.isDrained === true)]} />
           ) : null}
           {node?.isDrained ? null : <p class="note">This command also waits until no client gets its instances:</p>}
-          <Command text={`rollcall node drain ${shellWord(item)}${node?.isDrained ? ' --undo' : ''}${flags.value}`} />
+          <Command text={`rollcall node drain ${shellWord(item)}${node?.isDrained ? ' --undo' : ''}${drainFlags}`} />
         </>
       )}
     </aside>
