@@ -151,14 +151,19 @@ async function keepUntil(
   { session, held, name }: Pick<CommandHold, 'held' | 'name' | 'session'>,
 ): Promise<boolean> {
   const { clock, uptimeMs } = session;
-  for (const lastMs = Math.min(endMs, uptimeMs() + keepPatienceMs); ; await sleep(clock, keepRetryMs)) {
-    try {
-      return await held.unlockAfter(Math.max(1, endMs - uptimeMs()));
-    } catch (error) {
-      if (uptimeMs() < lastMs) continue;
-      const text = `the command has ended, but the lock ${name} could not be kept, so it may run again`;
-      throw new RemoteError(exitCodes.error, `${text}: ${messageOf(error)}`);
-    }
+  const lastMs = Math.min(endMs, uptimeMs() + keepPatienceMs);
+  const notKept = (reason: string): ExitError => {
+    const text = `the command has ended, but the lock ${name} could not be kept, so it may run again`;
+    return new RemoteError(exitCodes.error, `${text}: ${reason}`);
+  };
+  for (let isRetry = false; ; isRetry = true) {
+    const isKept = await held.unlockAfter(Math.max(1, endMs - uptimeMs())).catch((error: unknown) => {
+      if (uptimeMs() >= lastMs) throw notKept(messageOf(error));
+    });
+    // It was held when the command ended, so a later loss does not mean that the command has failed.
+    if (isKept === false && isRetry) throw notKept('it was lost while the agent or the cluster was away');
+    if (isKept !== undefined) return isKept;
+    await sleep(clock, keepRetryMs);
   }
 }
 

@@ -144,7 +144,8 @@ test('a job is stopped when its Consul lock is deleted, or its agent stays away'
   t.is((await rollcall(['lock', `--agent=${hosts[1].endpoint}`, '--no-wait', 'away', '--', 'true'])).code, 73);
 });
 
-test('a job that ends while its agent restarts still keeps its lock', async (t) => {
+/** Leaves the first host stopped. */
+async function jobWithoutAgent(t) {
   const { hosts } = await site(t);
   const gate = join(memoryDirectory(t), 'gate');
   const lock = (host: number) => ['lock', `--agent=${hosts[host].endpoint}`, '--ttl=60', '--hold=1h', 'nightly', '--'];
@@ -158,9 +159,22 @@ test('a job that ends while its agent restarts still keeps its lock', async (t) 
   await hosts[0].process.end('SIGTERM');
   writeFileSync(gate, '');
   await job.waitFor('ended');
+  return { hosts, job, lock };
+}
+
+test('a job that ends while its agent restarts still keeps its lock', async (t) => {
+  const { hosts, job, lock } = await jobWithoutAgent(t);
   await hosts[0].start();
   t.is((await job.ended).code, 0);
   t.is((await rollcall([...lock(1), 'true'])).code, 73);
+});
+
+test('a lock that is lost after its job has ended is not reported as lost during the job', async (t) => {
+  const { hosts, job } = await jobWithoutAgent(t);
+  t.true((await fetch(`http://${hosts[1].endpoint}/v1/kv/nightly/.lock`, { method: 'DELETE' })).ok);
+  await hosts[0].start();
+  t.is((await job.ended).code, 1);
+  t.regex(job.stderr, /the command has ended, but the lock nightly could not be kept, .* lost while the agent/);
 });
 
 test('a user who is refused learns of --agent, and gets no other lock instead', async (t) => {
