@@ -113,6 +113,7 @@ class ConsulLock implements JobLock {
     const step = (verb: string, id: string): string =>
       `{"KV":{"Verb":"${verb}","Key":${key},"Flags":${lockFlags},"Session":${JSON.stringify(id)}}}`;
     await this.#put('/v1/txn', { body: `[${step('unlock', this.#id)},${step('lock', heir)}]` });
+    // If this fails, the session expires by itself, and the lock is only kept longer.
     if (isShort) await this.#put(`/v1/session/destroy/${heir}`).catch(() => {});
     return true;
   }
