@@ -92,10 +92,18 @@ function order(host: string, port: number): Promise<string> {
   });
 }
 
+/** Node.js ignores the addresses that come with SRV records, and an instance may leave before the second question. */
 async function addressesInDns(dnsPort: number): Promise<{ host: string; port: number }[]> {
   const dns = dnsClient(dnsPort);
-  const records = await dns.resolveSrv(shopName);
-  return Promise.all(records.map(async ({ name, port }) => ({ host: (await dns.resolve4(name))[0]!, port })));
+  const found = (await dns.resolveSrv(shopName)).map(async ({ name, port }) => {
+    try {
+      return (await dns.resolve4(name)).map((host) => ({ host, port }));
+    } catch (error) {
+      if ((await dns.resolveSrv(shopName)).some((record) => record.name === name)) throw error;
+      return [];
+    }
+  });
+  return (await Promise.all(found)).flat();
 }
 
 /** In each round, orders through the proxy, and directly at every address that a DNS cache could still have. */
