@@ -21,7 +21,9 @@ const web = JSON.stringify({ id: 'web-1', node: 'host-a', address: '127.0.0.1', 
 
 async function filledCluster(t) {
   const [core] = await foundCluster(t, 1);
-  for (const service of ['db', 'ledger']) await putInstance(core, service, 'host-a');
+  for (const service of ['cart', 'db', 'ledger']) await putInstance(core, service, 'host-a');
+  for (const value of ['old', 'new'])
+    for (const key of ['app/config', 'config/web/port']) await core.run('kv', 'put', key, value);
   writeFileSync('services.yaml', 'services: {web: {rules: {idle-timeout: 1m}}}');
   writeFileSync('keys.json', '[{"key":"a","value":""}]');
   return core;

@@ -46,18 +46,27 @@ withTools('chromium').serial(
     await shows(/^1 service available\.$/);
     await put(endpoint, 'web/web-2', { ...instance, node: 'host-2' });
 
-    // The journal is younger than the start of the slider.
+    // The slider begins with the journal, and its last steps mean now.
     const facts = page.locator('.facts');
     const slider = page.getByRole('slider', { name: 'Time' });
     const refusal = page.getByText(/the journal does not reach back/);
     const answer = new Promise<() => Promise<void>>((resolve) => {
       void page.route('**/ui/data/past?*', (route) => resolve(() => route.continue()), { times: 1 });
     });
+    await eventually('some seconds of history', async () => {
+      return Number(await slider.getAttribute('max')) - Number(await slider.getAttribute('min')) >= 4_000;
+    });
     await slider.press('Home');
     await page.getByText(/^Reading .+…$/).waitFor();
     await (await answer)();
-    await refusal.waitFor();
+    await shows(/^At (\w+ )?\d\d:\d\d: /);
     t.is(await page.getByText(/^Reading .+…$/).count(), 0);
+    t.is(await refusal.count(), 0);
+
+    // A time that is typed may lie before the journal.
+    const hourAgo = "new Date(Date.now() - 3_600_000).toTimeString().slice(0, 'hh:mm'.length)";
+    await page.getByLabel('Go to').fill(await page.evaluate<string>(hourAgo));
+    await refusal.waitFor();
     await slider.press('End');
     await refusal.waitFor({ state: 'detached' });
     await page.getByText('now', { exact: true }).waitFor();
