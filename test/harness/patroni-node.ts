@@ -77,7 +77,10 @@ export class PatroniNode {
     if (uid !== undefined && gid !== undefined) chownSync(path, uid, gid);
   }
 
-  /** JSON is YAML. The shortest times that Patroni accepts. */
+  /**
+   * JSON is YAML. A primary demotes itself when the cluster is away for `retry_timeout`, so that time must
+   * outlast the restart of a core node on a busy machine. Patroni wants twice as much to fit into `ttl`.
+   */
   #configuration(endpoints: readonly string[]): object {
     const { postgres, rest } = this.ports;
     const account = (username: string) => ({ username, password: username });
@@ -87,7 +90,7 @@ export class PatroniNode {
       restapi: { listen: `127.0.0.1:${rest}`, connect_address: `127.0.0.1:${rest}` },
       etcd3: { hosts: endpoints },
       bootstrap: {
-        dcs: { ttl: 20, loop_wait: 1, retry_timeout: 5, postgresql: { use_pg_rewind: true } },
+        dcs: { ttl: 30, loop_wait: 1, retry_timeout: 14, postgresql: { use_pg_rewind: true } },
         initdb: [{ encoding: 'UTF8' }, 'data-checksums'],
         pg_hba: ['local all all trust', 'host all all 127.0.0.1/32 trust', 'host replication all 127.0.0.1/32 trust'],
       },
