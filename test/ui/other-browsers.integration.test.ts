@@ -44,7 +44,7 @@ for (const kind of Object.keys(browserTools) as BrowserKind[]) {
 
       await page.until('return document.querySelector("[aria-label=Time]") !== null');
       await page.run('document.querySelector("[aria-label=Time]").focus()');
-      await page.press(keys.left.repeat(3));
+      await page.press(keys.left);
       await shows('Back to now');
       await page.run('[...document.querySelectorAll("button")].find((it) => it.innerText === "Back to now").click()');
 

@@ -34,7 +34,7 @@ export function TimeSlider() {
         value={chosenMs.value ?? maxMs}
         onInput={(event) => {
           const chosen = event.currentTarget.valueAsNumber;
-          goTo(endMs - chosen < 1.5 * stepMs ? undefined : chosen);
+          goTo(chosen < endMs ? chosen : undefined);
         }}
       />
       <p>
