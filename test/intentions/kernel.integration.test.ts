@@ -110,8 +110,11 @@ test.serial('the kernel does with generated plans what their verdicts say', asyn
     [neighbor, 'fd00::2', ['fd00::1']],
     [container, '10.2.0.2', ['10.1.0.1', '10.2.0.1', '10.1.0.2']],
   ];
+  // Some seeds begin with plans that refuse next to nothing, and need more of them.
+  const [plansMin, refusedMin] = [Number(process.env.PLANS ?? 6), 50];
   let refused = 0;
-  for (const plan of fc.sample(plans, Number(process.env.PLANS ?? 6))) {
+  for (const [played, plan] of fc.sample(plans, plansMin + 30).entries()) {
+    if (played >= plansMin && refused >= refusedMin) break;
     await apply(plan);
     const verdicts = new Verdicts(plan, own);
     const found = clients.map(([client, sender, addresses]) => {
@@ -129,7 +132,7 @@ test.serial('the kernel does with generated plans what their verdicts say', asyn
     });
     t.deepEqual((await Promise.all(found)).flat(), [], JSON.stringify(plan));
   }
-  t.true(refused > 50);
+  t.true(refused >= refusedMin);
 });
 
 test.serial('no packet gets a wrong verdict while the plan changes', async (t) => {
