@@ -144,7 +144,10 @@ for (const [where, open] of [
       t.deepEqual(observed, ['chair/1 anna', 'chair/1 anna again', 'chair/2 bert']);
 
       const late = unary(methods.campaign, { name, lease: 1n, value: name }, { deadline: Date.now() + 300 });
-      t.is((await t.throwsAsync<grpc.ServiceError>(late)).code, grpc.status.DEADLINE_EXCEEDED);
+      const { code, details } = await t.throwsAsync<grpc.ServiceError>(late);
+      // If etcd notices the deadline before the client does, it reports an unknown error.
+      if (where === 'etcd' && code === grpc.status.UNKNOWN) t.is(details, 'context deadline exceeded');
+      else t.is(code, grpc.status.DEADLINE_EXCEEDED);
       await eventually(
         'only the second candidate is left',
         async () => (await keys(address, 'chair/')).join() === 'chair/2',
