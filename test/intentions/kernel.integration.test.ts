@@ -111,10 +111,11 @@ test.serial('the kernel does with generated plans what their verdicts say', asyn
     [container, '10.2.0.2', ['10.1.0.1', '10.2.0.1', '10.1.0.2']],
   ];
   // Some seeds begin with plans that refuse next to nothing, and need more of them.
-  const [plansMin, refusedMin] = [Number(process.env.PLANS ?? 6), 50];
+  const plansMin = Number(process.env.PLANS ?? 6);
   let refused = 0;
+  const hasRefusedEnough = () => refused > 50;
   for (const [played, plan] of fc.sample(plans, plansMin + 30).entries()) {
-    if (played >= plansMin && refused >= refusedMin) break;
+    if (played >= plansMin && hasRefusedEnough()) break;
     await apply(plan);
     const verdicts = new Verdicts(plan, own);
     const found = clients.map(([client, sender, addresses]) => {
@@ -132,7 +133,7 @@ test.serial('the kernel does with generated plans what their verdicts say', asyn
     });
     t.deepEqual((await Promise.all(found)).flat(), [], JSON.stringify(plan));
   }
-  t.true(refused >= refusedMin);
+  t.true(hasRefusedEnough());
 });
 
 test.serial('no packet gets a wrong verdict while the plan changes', async (t) => {
