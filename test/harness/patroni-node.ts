@@ -79,7 +79,7 @@ export class PatroniNode {
 
   /**
    * JSON is YAML. A primary demotes itself when the cluster is away for `retry_timeout`, so that time must
-   * outlast the restart of a core node on a busy machine. Patroni wants twice as much to fit into `ttl`.
+   * be longer than a slow restart of a core node. `ttl` must be at least `loop_wait` + 2 × `retry_timeout`.
    */
   #configuration(endpoints: readonly string[]): object {
     const { postgres, rest } = this.ports;

@@ -46,7 +46,7 @@ withTools('chromium').serial(
     await shows(/^1 service available\.$/);
     await put(endpoint, 'web/web-2', { ...instance, node: 'host-2' });
 
-    // The slider begins with the journal, and its last steps mean now.
+    // The slider begins with the journal, and its end means now.
     const facts = page.locator('.facts');
     const slider = page.getByRole('slider', { name: 'Time' });
     const refusal = page.getByText(/the journal does not reach back/);
