@@ -6,7 +6,7 @@ import { existsSync, mkdtempSync, statfsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import type { Readable } from 'node:stream';
+import type { Readable, Writable } from 'node:stream';
 import { eventually, Hopeless } from './eventually.ts';
 import { inTime } from './next-event.ts';
 
@@ -109,11 +109,12 @@ export function spawnProgram(
   argv: readonly string[],
   env: Record<string, string> = {},
   descriptors: readonly number[] = [],
+  stdin: 'ignore' | 'pipe' = 'ignore',
 ): Running {
   const child = spawn(argv[0]!, argv.slice(1), {
-    stdio: ['ignore', 'pipe', 'pipe', ...descriptors],
+    stdio: [stdin, 'pipe', 'pipe', ...descriptors],
     env: cleanEnvironment(env),
-  }) as ChildProcessByStdio<null, Readable, Readable>;
+  }) as ChildProcessByStdio<Writable | null, Readable, Readable>;
   const text = { stdout: '', stderr: '', both: '' };
   for (const stream of ['stdout', 'stderr'] as const)
     child[stream].setEncoding('utf8').on('data', (chunk: string) => {

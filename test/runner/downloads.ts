@@ -10,6 +10,7 @@ import { pathOf } from '../harness/installed.ts';
 import { buildRelease, lastRelease, releaseWithoutAuth } from '../harness/releases.ts';
 import { imageOf, olderPackage } from '../machines/image.ts';
 import { debian12, debian13, debian14, likeRhel } from '../machines/recipes.ts';
+import { buildTools, commandOf, type XdsProgram } from '../proxy/xds/programs.ts';
 import { missingBuilder } from '../smoke/build-packages.ts';
 
 interface Download {
@@ -41,6 +42,9 @@ const row = (what: string, files: RegExp, isUsable: boolean, fetch: Download['fe
   return { what, files, isUsable, fetch };
 };
 
+const xdsRow = (what: string, files: RegExp, program: XdsProgram): Download =>
+  row(what, files, buildTools[program].every(pathOf), () => commandOf(program));
+
 const downloads: readonly Download[] = [
   row('the parts of packages', /^(smoke\/(packages|booted-)|machines\/)/, builds, () =>
     packageParts(process.arch as Architecture),
@@ -62,6 +66,10 @@ const downloads: readonly Download[] = [
   row('the disk of Debian 13', /^machines\/debian-13$/, hasGuests, () => imageOf(debian13)),
   row('the disk of Debian 14', /^machines\/debian-14$/, hasGuests, () => imageOf(debian14)),
   row('the disk like RHEL', /^machines\/like-rhel$/, hasGuests, () => imageOf(likeRhel)),
+  xdsRow('the gRPC client in Go', /^proxy\/xds\/(go|libraries|every-client)\b/, 'go'),
+  xdsRow('the gRPC client in Java', /^proxy\/xds\/(java|libraries|every-client)\b/, 'java'),
+  xdsRow('the gRPC client in Python', /^proxy\/xds\/(python|libraries|every-client)\b/, 'python'),
+  xdsRow('Envoy', /^proxy\/xds\/(envoy|every-client)\b/, 'envoy'),
   ...examples.map((example) =>
     row(`the packages of the example for ${example.heading}`, /^docs\/examples$/, example.programs.every(pathOf), () =>
       offlinePackages(example),
