@@ -2,6 +2,7 @@
 // zones count only the instances that the client may get. Pure.
 
 import type { Catalog } from '../../registry/catalog/catalog.ts';
+import type { Selection } from '../../registry/catalog/selection.ts';
 import { givenNameOf, type Instance, serviceNames } from '../../registry/records/instances/instance.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { shownNodeOf } from '../../registry/records/nodes/node.ts';
@@ -41,6 +42,14 @@ export function registeredNames(catalog: Catalog, name: string): readonly string
 
 export function toSee(instance: Instance, datacenter?: string): readonly Need[] {
   return [toRead('service', givenNameOf(instance), datacenter), toRead('node', shownNodeOf(instance), datacenter)];
+}
+
+/** Has the first denial reported that hides one of these instances. */
+export function reportHidden(all: Selection, access: Access, datacenter: string): void {
+  for (const { instance } of all.members()) {
+    const needs = toSee(instance, datacenter);
+    if (!needs.every(access.has)) return void access.lack(...needs);
+  }
 }
 
 export function seenWith(selector: Selector, rules: Rules): Selector {

@@ -5,12 +5,12 @@
 // have no TC, because there is no larger transport.
 
 import type { InstanceEntry } from '../../registry/catalog/selection.ts';
+import { firstInOrder } from '../../registry/resolve/client-order.ts';
 import type { MessageWriter } from '../wire/message-writer.ts';
 import { RecordType } from '../wire/protocol.ts';
 import { type AnswerRecord, identityOf, type ResourceRecord } from '../wire/record.ts';
 import { type Movable, shareOf } from '../wire/rotation.ts';
 import { type Answer, type AnswerRecords, type InstanceRecords, isEmpty, type Question } from '../zone/answer.ts';
-import { firstInOrder } from '../zone/client-order.ts';
 import { splitRecords } from '../zone/split-records.ts';
 
 export interface Fitted {

@@ -3,7 +3,7 @@
 // may have room for only 20 of 5,000.
 
 import type { InstanceEntry, Versioned } from '../../registry/catalog/selection.ts';
-import type { Split } from '../../registry/records/routing/split.ts';
+import type { Candidates } from '../../registry/resolve/client-order.ts';
 import type { UseMark } from '../../registry/usage/use-mark.ts';
 import type { Name } from '../wire/name.ts';
 import type { ExtendedError, Rcode } from '../wire/protocol.ts';
@@ -17,13 +17,7 @@ export interface Question {
 }
 
 /** Instances that have records of the requested type, and a function that builds these. */
-export interface InstanceRecords {
-  readonly members: readonly InstanceEntry[];
-  /** The `mark` of each member, if available as one array. */
-  readonly marks?: Int32Array | undefined;
-  /** Whether their priorities may differ. */
-  readonly isTiered: boolean;
-  readonly split?: Split | undefined;
+export interface InstanceRecords extends Candidates {
   /** `weight`: the one that the split gives the instance, instead of its own. */
   readonly recordsOf: (member: InstanceEntry, weight?: number) => readonly AnswerRecord[];
 }

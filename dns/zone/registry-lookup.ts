@@ -5,7 +5,7 @@
 
 import { type Access, fullAccess } from '../../access/acl/access.ts';
 import { toRead } from '../../access/acl/rights.ts';
-import { limitsOf, seenWith, toSee } from '../../access/acl/sight.ts';
+import { limitsOf, reportHidden, seenWith, toSee } from '../../access/acl/sight.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { emptySelection, type Selection, versioned } from '../../registry/catalog/selection.ts';
 import type { Need, Obstacle } from '../../registry/catalog/source.ts';
@@ -151,13 +151,6 @@ export class RegistryLookup {
       // The query is asked again after this wait.
       this.mayWait = false;
     }
-  }
-}
-
-function reportHidden(all: Selection, access: Access, datacenter: string): void {
-  for (const { instance } of all.members()) {
-    const needs = toSee(instance, datacenter);
-    if (!needs.every(access.has)) return void access.lack(...needs);
   }
 }
 

@@ -6,7 +6,6 @@ import { remainderOf, type Split } from '../../registry/records/routing/split.ts
 import { sharesOf } from '../../registry/resolve/shares.ts';
 import type { AnswerRecord } from '../wire/record.ts';
 import type { InstanceRecords } from './answer.ts';
-import { tiersOf } from './client-order.ts';
 
 /** The sum of the weights of one priority. It fits into 16 bits, and is large because HAProxy divides by 256. */
 const weightSum = 60_000;
@@ -19,8 +18,7 @@ export function* splitRecords(
   split: Split,
   recordsOf: InstanceRecords['recordsOf'],
 ): Iterable<AnswerRecord> {
-  const portions = tiersOf(members).flatMap((tier) => sharesOf(tier, split).sort((a, b) => b.share - a.share));
-  for (const portion of portions) {
+  for (const portion of sharesOf(members, split)) {
     for (const [at, member] of portion.members.entries()) {
       const records = recordsOf(member, Math.round(weightSum * portion.shares[at]!));
       yield* portion.share > 0 ? records : records.map((record) => ({ ...record, share: reserve }));
@@ -31,6 +29,5 @@ export function* splitRecords(
 /** For records without a weight: a client that sorts them, or uses them all, cannot tell a reserve from the others. */
 export function withoutReserve(members: readonly InstanceEntry[], split: Split | undefined): readonly InstanceEntry[] {
   if (split === undefined || remainderOf(split) > 0) return members;
-  const portions = tiersOf(members).flatMap((tier) => sharesOf(tier, split));
-  return portions.flatMap((portion) => (portion.share > 0 ? portion.members : []));
+  return sharesOf(members, split).flatMap((portion) => (portion.share > 0 ? portion.members : []));
 }

@@ -6,7 +6,7 @@ import type { ServiceEntry } from '../../registry/catalog/service-entry.ts';
 import type { Instance, InstanceStatus } from '../../registry/records/instances/instance.ts';
 import { isAtPort } from '../../registry/records/instances/port-views.ts';
 import { isMaintenance } from '../../registry/records/instances/verdict.ts';
-import { dnsLabel, instanceLabel, labelOfService } from '../../registry/records/names/dns-label.ts';
+import { dnsLabel, labelOfService } from '../../registry/records/names/dns-label.ts';
 import type { OpenTraffic } from '../../registry/records/reports/reader-record.ts';
 import { wrongTag } from '../../registry/records/reports/usage-record.ts';
 import type { ServiceRules } from '../../registry/records/routing/service-rules.ts';
@@ -91,7 +91,7 @@ export class Balancer {
     const services = this.#servicesOf(destination);
     const sumOf = (all: readonly { open: number }[]): number => all.reduce((sum, { open }) => sum + open, 0);
     const counts = ({ instance, open }: InstanceLoad): boolean => {
-      const now = open > 0 ? this.#present(instance) : undefined;
+      const now = open > 0 ? this.#options.resolver.present(instance) : undefined;
       return now !== undefined && (now.status !== 'critical' || isWindingDown(now) || instance.isAdmitted === true);
     };
     const total = sumOf(services);
@@ -218,7 +218,7 @@ export class Balancer {
     // Not knowing is no reason to end a connection.
     if (resolution?.kind === 'unavailable') return true;
     const nowMs = this.#options.clock.monotonicMs();
-    const now = assignment.isAwaited(nowMs) ? this.#present(assignment.instance) : undefined;
+    const now = assignment.isAwaited(nowMs) ? this.#options.resolver.present(assignment.instance) : undefined;
     if (now !== undefined && isWindingDown(now) && hasTagOf(destination, now)) return true;
     // As in `pick`, a farther tier counts while all nearer instances fail.
     for (const tier of resolution?.kind === 'found' ? resolution.ranked : []) {
@@ -260,15 +260,7 @@ export class Balancer {
 
   /** The status that an instance has now; undefined if it is no longer registered. */
   statusOf(instance: Instance): InstanceStatus | undefined {
-    return this.#present(instance)?.status;
-  }
-
-  #present(instance: Instance): Instance | undefined {
-    const entry = this.#entryOf(labelOfService(instance.service), instance.datacenter);
-    for (const { instance: now } of entry?.byId(instanceLabel(instance)).members() ?? []) {
-      if (now.slot === instance.slot) return now;
-    }
-    return undefined;
+    return this.#options.resolver.present(instance)?.status;
   }
 
   /** What is still open at instances that are draining, or no longer registered. */

@@ -9,6 +9,7 @@ import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { FairShare, type Holder } from '../../common/runtime/limits/fair-share.ts';
 import type { LimitList } from '../../common/runtime/limits/limit-list.ts';
+import { type Changes, toldTo } from '../../common/runtime/wait.ts';
 import type { HostNameSet } from '../catalog/host-names.ts';
 import type { Versioned } from '../catalog/selection.ts';
 
@@ -69,6 +70,8 @@ export class HostAddresses implements Versioned {
   readonly #share = new FairShare({ name: 'host names', max: hostsMax, reserve: hostsMax / 10 });
   readonly #unlist: (() => void) | undefined;
   readonly #timer: Timer;
+  readonly #listeners = new Set<() => void>();
+  readonly onChange: Changes = toldTo(this.#listeners);
   #version = 0;
   /** The version of the names being followed. */
   #followed = -1;
@@ -197,6 +200,7 @@ export class HostAddresses implements Versioned {
     if (known?.length === addresses.length && addresses.every(({ octets }, at) => octets.equals(known[at]!))) return;
     host.found = { texts: addresses.map(({ text }) => text), octets: addresses.map(({ octets }) => octets) };
     this.#version++;
+    for (const listener of this.#listeners) listener();
   }
 
   #fail(name: string, host: Host, problem: string): void {

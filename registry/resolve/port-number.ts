@@ -6,9 +6,11 @@ import { portViews } from '../records/instances/port-views.ts';
 import { dnsLabel } from '../records/names/dns-label.ts';
 import type { Selector } from './selector.ts';
 
+/** For one selection. Clients may dial any number, so the cache starts again when it is full. */
+const cachedMax = 64;
 const known = new WeakMap<Selection, { readonly version: number; readonly byKey: Map<string, Selection> }>();
 
-/** The other instances are selected as by `atPortNamed`. Pass only registered numbers, because each is cached. */
+/** The other instances are selected as by `atPortNamed`. */
 export function atPortNumber(selector: Selector, number: number, name: string | undefined): Selector {
   const label = name ? dnsLabel(name) : '';
   const key = `number ${number} ${label}`;
@@ -26,6 +28,7 @@ export function atPortNumber(selector: Selector, number: number, name: string | 
       if (all.size === 0) return all;
       if (known.get(all)?.version !== all.version) known.set(all, { version: all.version, byKey: new Map() });
       const { byKey } = known.get(all)!;
+      if (!byKey.has(key) && byKey.size >= cachedMax) byKey.clear();
       if (!byKey.has(key)) byKey.set(key, partOf(all, [...all.members()].flatMap(viewOf)));
       return byKey.get(key)!;
     },

@@ -8,7 +8,8 @@ import { HostNameSets } from '../catalog/host-names.ts';
 import type { RulesTable } from '../catalog/rules-table.ts';
 import type { Versioned } from '../catalog/selection.ts';
 import type { Need, Source, Topic } from '../catalog/source.ts';
-import { labelOfService } from '../records/names/dns-label.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import { instanceLabel, labelOfService } from '../records/names/dns-label.ts';
 import type { Home } from '../records/routing/nearest-tier.ts';
 import { unaliased } from '../records/routing/service-alias.ts';
 import { policyDefaults } from '../records/routing/service-policy.ts';
@@ -109,6 +110,16 @@ export class Resolver implements Versioned {
   /** The service that a name leads to. The aliases of our own cluster apply in all datacenters. */
   serviceOf(name: string): string {
     return unaliased(this.#own.catalog.routing.aliases, name);
+  }
+
+  /** The instance as it is now; undefined if it is no longer registered. This does not count as a use. */
+  present(instance: Instance): Instance | undefined {
+    const source = instance.datacenter === undefined ? this.#own : this.remotes.get(instance.datacenter);
+    const entry = source?.catalog.service(labelOfService(instance.service));
+    for (const { instance: now } of entry?.byId(instanceLabel(instance)).members() ?? []) {
+      if (now.slot === instance.slot) return now;
+    }
+    return undefined;
   }
 
   /** Without `mayWait`, the answer is never pending. */

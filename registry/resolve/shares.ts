@@ -1,5 +1,5 @@
-// Gives each instance its share of the clients, for the proxy, DNS and the commands. The caller has
-// already chosen the candidates, by place, priority and its own failures. Pure.
+// Gives each instance its priority and its share of the clients, for the proxy, DNS, direct clients and the commands.
+// The resolver has already chosen the candidates by place, and the proxy by its own failures. Pure.
 //
 // With the split canary=10 beta=20, and no instance of beta:
 //
@@ -21,8 +21,10 @@ const weightMin = 0.0001;
  */
 export const goldenRatio = 0.618_033_988_749_895;
 
-/** The candidates that belong to one tag of a split. */
+/** The candidates of one priority that belong to one tag of a split. */
 export interface Portion<T> {
+  /** That of its instances. Clients use the lowest value that has an instance which works. */
+  readonly priority: number;
   /** Empty for the instances that have none of the tags. */
   readonly tag: string;
   /** From 0 to 1. With 0, its members are a reserve. */
@@ -32,11 +34,26 @@ export interface Portion<T> {
   readonly shares: readonly number[];
 }
 
-/** Leaves out the candidates that the split hides. The shares of the others add up to 1. */
-export function sharesOf<T extends { readonly instance: Instance }>(
-  candidates: readonly T[],
-  split: Split,
-): Portion<T>[] {
+interface Candidate {
+  readonly instance: Instance;
+}
+
+/**
+ * Leaves out the candidates that the split hides. The best priority comes first, and within it the largest share.
+ * The shares of each priority add up to 1.
+ */
+export function sharesOf<T extends Candidate>(candidates: readonly T[], split: Split): Portion<T>[] {
+  return byPriority(candidates).flatMap((equals) => portionsOf(equals, split).sort((a, b) => b.share - a.share));
+}
+
+/** Groups by priority, the best first. */
+export function byPriority<T extends Candidate>(candidates: readonly T[]): readonly (readonly T[])[] {
+  const groups = grouped(candidates, ({ instance }) => instance.priority);
+  return [...groups].sort(([a], [b]) => a - b).map(([, equals]) => equals);
+}
+
+function portionsOf<T extends Candidate>(candidates: readonly T[], split: Split): Portion<T>[] {
+  const { priority } = candidates[0]!.instance;
   const parts = [...grouped(candidates, ({ instance }) => tagShareOf(instance, split))]
     .filter(([listed]) => listed?.percent !== 0)
     .map(([listed, members]) => ({ members, ...(listed ?? { tag: '', percent: remainderOf(split) }) }));
@@ -45,6 +62,6 @@ export function sharesOf<T extends { readonly instance: Instance }>(
     const share = percentSum === 0 ? 1 : percent / percentSum;
     const weights = members.map(({ instance }) => weightOf(instance) || weightMin);
     const weightSum = weights.reduce((sum, weight) => sum + weight, 0);
-    return { tag, share, members, shares: weights.map((weight) => (share * weight) / weightSum) };
+    return { priority, tag, share, members, shares: weights.map((weight) => (share * weight) / weightSum) };
   });
 }

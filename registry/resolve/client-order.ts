@@ -2,15 +2,23 @@
 // own order of the instances (rendezvous hashing): it gets the same ones again while they exist, a
 // change of one instance changes at most one place, and different clients get different instances.
 // The order depends only on who the client is and on the registry, so all responders choose the
-// same instances. Weights are not considered here but among the selected instances (rotation.ts);
+// same instances. Weights are not considered here but among the selected instances;
 // otherwise they would count twice.
 
-import { grouped } from '../../common/runtime/grouped.ts';
-import { type InstanceEntry, marksOf } from '../../registry/catalog/selection.ts';
-import { spreadBits } from '../../registry/records/names/dns-label.ts';
-import type { Split } from '../../registry/records/routing/split.ts';
-import { sharesOf } from '../../registry/resolve/shares.ts';
-import type { InstanceRecords } from './answer.ts';
+import { type InstanceEntry, marksOf } from '../catalog/selection.ts';
+import { spreadBits } from '../records/names/dns-label.ts';
+import type { Split } from '../records/routing/split.ts';
+import { byPriority, sharesOf } from './shares.ts';
+
+/** The instances among which a client gets some. */
+export interface Candidates {
+  readonly members: readonly InstanceEntry[];
+  /** The `mark` of each member, if available as one array. */
+  readonly marks?: Int32Array | undefined;
+  /** Whether their priorities may differ. */
+  readonly isTiered: boolean;
+  readonly split?: Split | undefined;
+}
 
 /**
  * Returns at least the first `count` instances in the order of `client`, if there are that many. If
@@ -18,13 +26,15 @@ import type { InstanceRecords } from './answer.ts';
  * must not be omitted.
  */
 export function firstInOrder(
-  { members, marks, isTiered, split }: Omit<InstanceRecords, 'recordsOf'>,
+  { members, marks, isTiered, split }: Candidates,
   client: number,
   count: number,
 ): readonly InstanceEntry[] {
   if (!isTiered && split === undefined) return firstByRank(members, marks ?? marksOf(members), { client, count });
   const chosen: InstanceEntry[] = [];
-  for (const tier of tiersOf(members).flatMap((all) => (split === undefined ? [all] : stagesOf(all, split, client)))) {
+  for (const tier of byPriority(members).flatMap((all) =>
+    split === undefined ? [all] : stagesOf(all, split, client),
+  )) {
     chosen.push(...firstByRank(tier, marksOf(tier), { client, count: count - chosen.length }));
     if (chosen.length >= count) break;
   }
@@ -38,12 +48,6 @@ function stagesOf(tier: readonly InstanceEntry[], split: Split, client: number):
   const first = used.map((members) => firstByRank(members, marksOf(members), { client, count: 1 })[0]!);
   const reserve = portions.find(({ share }) => share === 0)?.members ?? [];
   return [first, used.flat().filter((member) => !first.includes(member)), reserve];
-}
-
-/** Groups by priority, the best first. */
-export function tiersOf(members: readonly InstanceEntry[]): readonly (readonly InstanceEntry[])[] {
-  const tiers = grouped(members, ({ instance }) => instance.priority);
-  return [...tiers].sort(([a], [b]) => a - b).map(([, tier]) => tier);
 }
 
 /**
