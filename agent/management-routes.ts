@@ -1,5 +1,5 @@
 // Adds the routes with which people and scripts manage a cluster through its agents: ACLs, prepared queries, the reads
-// of commands, monitoring, events, and the removal of a machine.
+// of commands and of direct clients, monitoring, events, and the removal of a machine.
 
 import type { HostAcls } from '../access/acl/host-acls.ts';
 import type { FetchKeys } from '../access/login/fetch-keys.ts';
@@ -15,6 +15,7 @@ import { addAclRoutes } from './acl/acl-routes.ts';
 import type { Agent } from './agent.ts';
 import type { AgentSettings } from './agent-settings.ts';
 import { addCommandRoutes } from './api/command-routes.ts';
+import { addDirectRoutes } from './api/direct-routes.ts';
 import { addUsageRoutes } from './api/usage-routes.ts';
 import type { Recipient } from './events/event-record.ts';
 import { addEventRoutes } from './events/event-routes.ts';
@@ -78,7 +79,8 @@ export function addManagementRoutes(
   addMetricsRoute(router, { figures, control: agent, audience: metrics.audience });
   addOperatorRoutes(router, coreSource(service));
   addLeaveRoutes(router, { ...environment, ...(leave && { leave }), deregister, node, registry, service });
-  const streams = logFeed === undefined ? [] : [addMonitorRoute(router, logFeed, node, limitList)];
+  const monitors = logFeed === undefined ? [] : [addMonitorRoute(router, logFeed, node, limitList)];
+  const streams = [...monitors, addDirectRoutes(router, { clock, limitList, polls, registry })];
   if (upstream !== undefined) return streams;
   return [...streams, addEventRoutes(router, { ...environment, bodies, polls, recipient, service, startRevision })];
 }

@@ -24,6 +24,7 @@ export class RegistryReader implements RegistryView {
   readonly catalog: Catalog;
   readonly resolver: Resolver;
   readonly usage: HostRegistry['usage'];
+  readonly directClients: HostRegistry['directClients'];
   readonly access: HostRegistry['access'];
   readonly foreignLayouts: HostRegistry['foreignLayouts'];
   readonly #registry: HostRegistry;
@@ -35,6 +36,7 @@ export class RegistryReader implements RegistryView {
     this.#registry = registry;
     this.resolver = registry.resolver;
     this.usage = registry.usage;
+    this.directClients = registry.directClients;
     this.access = registry.access;
     this.foreignLayouts = registry.foreignLayouts;
     this.catalog = registry.resolver.status.catalog;

@@ -55,6 +55,7 @@ const shared = defineOptions({
   },
   follow: { ...registryOptions.follow, default: 'auto' },
   domain: dnsOptions.domain,
+  'xds-listen': { ...proxyOptions['xds-listen'], section: 'xDS' },
   'virtual-range': {
     ...rowsIn('Parts').text(
       'RANGE',

@@ -82,6 +82,7 @@ export function check(values: HostValues): void {
   checkJoinValues(values);
   virtualRangeOf(values);
   if (parseCallers(values.callers).length > 0 && !values.agent) throw new UsageError('--callers needs the agent');
+  if (values.xdsListen !== undefined && !values.proxy) throw new UsageError('--xds-listen needs the proxy');
   if (partsOf(values).length === 0) throw new UsageError('--agent, --dns and --proxy are all false: nothing would run');
   if (values.agent && withSlash(values.prefix) !== defaultPrefix) {
     throw new UsageError(`--prefix needs --agent=false, because the agent registers below ${defaultPrefix}`);

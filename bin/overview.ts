@@ -15,7 +15,7 @@ const tasks: Readonly<Record<string, readonly string[]>> = {
 /** These are only named. A command without a place is listed as `other`. */
 const topics: Readonly<Record<string, readonly string[]>> = {
   'host parts': ['agent', 'dns', 'proxy', 'guard'],
-  network: ['resolver', 'virtual', 'coredns', 'datacenter', 'sync'],
+  network: ['resolver', 'virtual', 'xds', 'coredns', 'datacenter', 'sync'],
   security: ['acl', 'auth', 'cert', 'token'],
 };
 

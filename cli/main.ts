@@ -53,6 +53,7 @@ const streamingVerbs = [
   'lease keep-alive',
   'lock',
   'make-mirror',
+  'service resolve',
   'service traffic',
   'service watch',
   'watch',

@@ -86,6 +86,7 @@ import { txn } from './verbs/txn.ts';
 import { userAdd, userDelete, userGet, userGrantRole, userList, userPasswd, userRevokeRole } from './verbs/user.ts';
 import { version } from './verbs/version.ts';
 import { watch } from './verbs/watch.ts';
+import { xdsBootstrap } from './verbs/xds.ts';
 import { virtualList } from './virtual/list.ts';
 import { virtualSetup } from './virtual/setup.ts';
 
@@ -236,6 +237,7 @@ export const verbs: readonly Verb[] = [
   resolverSetup,
   virtualSetup,
   virtualList,
+  xdsBootstrap,
   corednsAdd,
   corednsRemove,
   makeMirror,
@@ -277,6 +279,7 @@ export const groupSummaries: Readonly<Record<string, string>> = {
   dashboard: 'links that sign people in to the dashboard, and their sessions',
   resolver: "lets the programs of this machine resolve Rollcall's names",
   virtual: 'addresses at which any program reaches a service through the local proxy',
+  xds: 'lets gRPC programs get instances from this host, and call them without a proxy',
   coredns: 'makes the CoreDNS of a Kubernetes cluster forward the domain',
   check: 'measures whether the cluster is fit for a load',
 };

@@ -17,6 +17,7 @@ import { memoryInUse, registerProcessMetrics } from '../common/metrics/process-m
 import { registerTaskMetrics } from '../common/metrics/task-metrics.ts';
 import { processDescriptors } from '../common/port/listener/descriptor-limit.ts';
 import { Closers } from '../common/runtime/closers.ts';
+import { readBootId } from '../common/runtime/disk/boot-id.ts';
 import { claimHostDirectory } from '../common/runtime/disk/data-format.ts';
 import { realDisk } from '../common/runtime/disk/real-disk.ts';
 import { collectGarbage } from '../common/runtime/process/collect-garbage.ts';
@@ -152,6 +153,8 @@ export async function startRoles({
     const access: AccessTo = (it) => remoteAccess(it, { directory: values.datacenterDir, readFile: readUserText });
     const probes: RawProbes = { reach: probePort, failsCheck: (address, check) => failsCheck(address, check, clock) };
     const registry = closers.own(new HostRegistry({ ...options, reporter, service: client, access, probes }));
+    const keptRecord = await registry.directClients.recall({ disk: realDisk, bootId: readBootId() });
+    if (keptRecord !== undefined) registry.status.inheritRecord(keptRecord)();
     if (virtual) virtual.standingOf = (name) => standingOf(registry, name);
     const intentions = closers.own(await openIntentions?.(client, registry));
     const metrics = new MetricsRegistry();
@@ -181,6 +184,7 @@ export async function startRoles({
     for (const role of prepared) role.beforeStart?.(parts);
     for (const role of prepared) running.push(await role.start(parts));
     intentions?.start();
+    registry.directClients.start();
     if (usesRegistry) {
       registry.campaign();
       registry.reportUsage();

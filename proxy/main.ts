@@ -120,6 +120,7 @@ export function prepare(values: ProxyValues, environment: RoleEnvironment, plan:
       writesToLeader: true,
     },
     usesRegistry,
+    enforcesAcls: values.xdsListen !== undefined,
     forwardsCalls: true,
     beforeStart({ registry }) {
       if (handover?.readerKey !== undefined) onAttached = registry.status.inheritRecord(handover.readerKey);

@@ -105,6 +105,12 @@ export const options = defineOptions({
   'http-hedge-after': { kind: 'duration', default: '0s', ...forHttp('hedgeAfterMs') },
   'http-response-timeout': { kind: 'duration', default: '0s', ...forHttp('responseTimeoutMs') },
   'http-idle-timeout': { kind: 'duration', default: '0s', ...forHttp('idleTimeoutMs') },
+  'xds-listen': {
+    kind: 'address',
+    default: undefined,
+    section: services,
+    help: 'listen address of the xDS server, from which gRPC programs and Envoy get the instances of services, such as 127.0.0.1:8502; also unix:///path',
+  },
   'access-log': text(
     'FILE',
     'file for the access log: one JSON line for each connection or request to a service; "-" means standard output',

@@ -26,6 +26,7 @@ import { BulkTurns } from './sockets/bulk-turns.ts';
 import { untilQuiet } from './sockets/until-quiet.ts';
 import type { RefusingParts } from './virtual/refusing-names.ts';
 import { VirtualPort } from './virtual/virtual-port.ts';
+import type { XdsPort } from './xds/xds-port.ts';
 
 /**
  * How long the ports stay closed until the registry has been read. Without the cluster, its saved
@@ -56,12 +57,12 @@ export interface Inheritance {
   readonly onAttached: (() => void) | undefined;
 }
 
-export function hasServicePorts({ httpListen, route, routesFile }: ProxyValues): boolean {
-  return route.length > 0 || routesFile !== '' || httpListen !== undefined;
+export function hasServicePorts({ httpListen, route, routesFile, xdsListen }: ProxyValues): boolean {
+  return route.length > 0 || routesFile !== '' || (httpListen ?? xdsListen) !== undefined;
 }
 
 export async function openServicePorts(
-  { handover, intentions, metrics, onAttached, registry, virtual: addresses }: SharedParts & Inheritance,
+  { acls, handover, intentions, metrics, onAttached, registry, virtual: addresses }: SharedParts & Inheritance,
   values: ProxyValues,
   environment: ServicesEnvironment & Pick<RefusingParts, 'probePort'>,
 ): Promise<ServicePorts> {
@@ -102,6 +103,7 @@ export async function openServicePorts(
   let file: RoutesFile | undefined;
   let http: ClientPort | undefined;
   let virtual: VirtualPort | undefined;
+  let xds: XdsPort | undefined;
   let closed: Promise<void> | undefined;
   const closeAll = async (graceMs: number, rest?: Promise<unknown>): Promise<void> => {
     file?.close();
@@ -109,7 +111,7 @@ export async function openServicePorts(
     await registry.leave();
     sides?.http.dismiss();
     const farewell = { farewell: graceMs > 0 };
-    await Promise.all([table.dismiss(), virtual?.dismiss(farewell), http?.close(farewell)]);
+    await Promise.all([table.dismiss(), virtual?.dismiss(farewell), http?.close(farewell), xds?.close()]);
     if (handover?.isDue) {
       const isBusy = (): boolean => [table, virtual, sides].some((part) => part?.isBusy);
       await Promise.all([untilQuiet(clock, graceMs, isBusy), sides?.closeHttp2(graceMs), rest]);
@@ -134,6 +136,11 @@ export async function openServicePorts(
     await services.loaded(registryMsMax);
     await replace(file?.initial ?? []);
     if (values.httpListen !== undefined) http = await openHttpPort(httpSides(), values, environment);
+    if (values.xdsListen !== undefined) {
+      // Few hosts have this port, and the others do not load its code.
+      const { openXdsPort } = await import('./xds/xds-port.ts');
+      xds = await openXdsPort(values.xdsListen, { ...environment, acls, hosts: services.hosts, registry });
+    }
     if (addresses !== undefined) {
       virtual = await VirtualPort.open(
         { addresses, context, probePort, random, vacancies, sides: httpSides },
@@ -152,6 +159,7 @@ export async function openServicePorts(
     addresses: [
       ...routes,
       ...(http === undefined ? [] : [`services ${urlOf(http.address)}`]),
+      ...(xds === undefined ? [] : [`xds ${urlOf(xds.address)}`]),
       ...(addresses?.setup === undefined ? [] : [`virtual ${addresses.range}`]),
     ],
     exposed: [
@@ -161,6 +169,9 @@ export async function openServicePorts(
         allows: `use the service ${route.service}`,
       })),
       ...(http === undefined ? [] : [{ address: http.address, allows: 'use every service over HTTP' }]),
+      ...(xds === undefined
+        ? []
+        : [{ address: xds.address, allows: 'list instances', hasUsers: acls?.rules.mode === 'enforce' }]),
     ],
     status: () => ({
       registry: registry.resolver.status.freshness,

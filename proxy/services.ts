@@ -18,6 +18,7 @@ import type { FrozenProbes } from './sockets/frozen-probes.ts';
 export interface Services {
   readonly balancer: Balancer;
   readonly vacancies: Vacancies;
+  readonly hosts: HostAddresses;
   /** Resolves when the registry has been read, or after `timeoutMs`. */
   loaded(timeoutMs: number): Promise<void>;
   close(): void;
@@ -92,9 +93,10 @@ export function followServices(
   return {
     balancer,
     vacancies,
+    hosts,
     loaded: (timeoutMs) => registry.loaded(timeoutMs),
     close() {
-      for (const part of [probes, complaints, traffic]) part?.close();
+      for (const part of [probes, complaints]) part?.close();
       unfollow();
       unlist?.();
       review?.cancel();

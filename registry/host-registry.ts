@@ -9,6 +9,7 @@ import type { Service } from '../common/wire/api/generated/service.ts';
 import type { FullStore } from './catalog/may-be-held.ts';
 import { layoutsOf, type RegistryValues, withSlash } from './catalog/registry-options.ts';
 import { createKeeper, type RawProbes } from './create-keeper.ts';
+import { DirectClients } from './direct/direct-clients.ts';
 import { Datacenter } from './follow/datacenter.ts';
 import { Datacenters } from './follow/datacenters.ts';
 import { OwnInstances, type OwnRecords } from './follow/own-instances.ts';
@@ -46,6 +47,7 @@ export class HostRegistry {
   readonly resolver: Resolver;
   readonly home: Datacenter;
   readonly status: StatusReport;
+  readonly directClients: DirectClients;
   /** For all bulk work of this process in its own cluster. */
   readonly pace: Pace;
   readonly datacenters: Datacenters;
@@ -59,6 +61,7 @@ export class HostRegistry {
   vacant: readonly string[] = [];
   readonly #options: HostRegistryOptions;
   readonly #reporter: UsageReporter | undefined;
+  #traffic: TrafficReporter | undefined;
   readonly #keeper: Keeper;
   readonly #counter: HealthCounter;
   #counts: HealthCounts | undefined;
@@ -128,7 +131,9 @@ export class HostRegistry {
       isKeeper: () => this.#keeper.isKeeper,
       onCounts,
     });
-    this.status = new StatusReport({ ...named, home: this.home, datacenters: this.datacenters });
+    const direct = new DirectClients({ ...rest, resolver: this.resolver, onFirst: () => this.answer({}) });
+    this.directClients = direct;
+    this.status = new StatusReport({ ...named, home: this.home, datacenters: this.datacenters, direct });
     this.#reporter = values.reportUsage
       ? new UsageReporter({ ...options, prefix, datacenter: name, jitterMs: () => this.jitterMs })
       : undefined;
@@ -197,9 +202,11 @@ export class HostRegistry {
     this.#reporter?.start();
   }
 
-  /** The caller closes it. Undefined with `--report-usage=false`. */
+  /** Starts at the first call. Undefined with `--report-usage=false`. */
   reportTraffic(): TrafficReporter | undefined {
-    return this.usage && new TrafficReporter({ ...this.#options, prefix: withSlash(this.#options.values.prefix) });
+    this.#traffic ??=
+      this.usage && new TrafficReporter({ ...this.#options, prefix: withSlash(this.#options.values.prefix) });
+    return this.#traffic;
   }
 
   /** The agent of this process wants these changes in the cluster. */
@@ -225,7 +232,7 @@ export class HostRegistry {
     this.#leaving ??= Promise.all([
       this.datacenters.saveLast(),
       this.#keeper.close(),
-      this.status.close(),
+      this.directClients.close(this.status.close().then(() => this.status.readerKey)),
       this.#reporter?.close(),
     ]);
     await this.#leaving;
@@ -233,6 +240,7 @@ export class HostRegistry {
 
   async close(): Promise<void> {
     this.#counter.close();
+    this.#traffic?.close();
     await this.leave();
     this.resolver.close();
     this.datacenters.close();

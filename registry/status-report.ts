@@ -20,6 +20,8 @@ export interface StatusReportOptions extends Omit<ReaderPresenceOptions, 'state'
   readonly home: Datacenter;
   readonly datacenters: Datacenters;
   readonly values: Pick<RegistryValues, 'dataDir' | 'follow'>;
+  /** The direct clients of all roles. They count from the first record on, whichever role begins that. */
+  readonly direct?: Answering;
 }
 
 /** What a role adds to the record for drains. */
@@ -36,7 +38,8 @@ export class StatusReport {
   readonly problems: ProblemList;
   readonly #options: StatusReportOptions;
   readonly #presence: ReaderPresence;
-  readonly #answering: Answering[] = [];
+  readonly #answering: Answering[];
+  #isAnswering = false;
   readonly #limitsTimer: Timer | undefined;
   /** The versions that `#presence` has been told. */
   #toldPosition: Readonly<Record<'followed' | 'marks', readonly number[]>> = { followed: [0], marks: [0] };
@@ -46,6 +49,7 @@ export class StatusReport {
 
   constructor(options: StatusReportOptions) {
     this.#options = options;
+    this.#answering = options.direct === undefined ? [] : [options.direct];
     this.#presence = new ReaderPresence({ ...options, state: () => this.#readerState() });
     this.problems = new ProblemList(options.tasks);
     this.problems.onChange(() => this.#hasAgent || this.#presence.changed());
@@ -56,8 +60,10 @@ export class StatusReport {
 
   /** Adds a role whose clients a drain must wait for. A process without one has no record. */
   add(role: Answering): void {
-    if (this.#answering.push(role) === 1) this.#presence.start();
-    else this.#presence.changed();
+    this.#answering.push(role);
+    if (this.#isAnswering) this.#presence.changed();
+    else this.#presence.start();
+    this.#isAnswering = true;
     if (this.#options.values.follow === 'used') this.#presence.adds();
   }
 
@@ -127,7 +133,7 @@ export class StatusReport {
   #readerState(): ReaderState {
     const { datacenters, home, values } = this.#options;
     const problems = this.#hasAgent ? [] : [...this.problems.bySubject.values()].flat();
-    const open = this.#answering.flatMap(({ openTraffic }) => openTraffic?.() ?? []);
+    const open = this.#answering.flatMap((role) => role.openTraffic?.() ?? []);
     const openIn = (name: string | undefined) => openField(open.filter(({ datacenter }) => datacenter === name));
     const complaints = this.#answering.flatMap((role) => role.complaints?.() ?? []);
     return {

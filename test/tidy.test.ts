@@ -73,13 +73,14 @@ const order: Readonly<Record<string, string>> = {
   'registry/records':
     'names instances nodes|keeper|access layouts drains|reports|routing|sync intentions|leases journal kv',
   dashboard: 'keys|usage',
-  registry: 'records sites kv presence sweep keeper journal catalog publish|resolve|follow usage queries overview',
+  registry:
+    'records sites kv presence sweep keeper journal catalog publish|resolve|follow usage direct queries overview',
   access: 'trust acl login etcd-roles identity join',
   network: 'nft virtual|intentions bystanders',
   agent:
     'checks definitions store docker state publish kv sources requests webhooks|queries|forward|external|events|monitoring acl api exec',
   dns: 'wire recursion zone respond listen threads',
-  proxy: 'sockets balance attempts tunnel routes reports http|front virtual|handover',
+  proxy: 'sockets balance attempts tunnel routes reports http|front virtual|handover xds',
   sync: 'consul|kubernetes',
   cli: 'format terminal settings printers etcd reads sites coredns concurrency completion check virtual resolver join service rules drain|explain|node intentions apply consul acl access restore doctor certificates verbs kv status debug',
   ui: 'model browser views',

@@ -12,6 +12,7 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Token } from '../../registry/records/access/acl-records.ts';
 import { digestOf, isQueryMark } from '../../registry/records/names/token-digest.ts';
 import { type Reporter, reporterKey } from '../../registry/records/reports/usage-keys.ts';
+import type { KnownCaller } from '../../registry/records/reports/usage-record.ts';
 import { type Access, accessOf, type Lack } from './access.ts';
 import { anonymousToken } from './acl-records.ts';
 import type { Stored } from './acl-table.ts';
@@ -36,6 +37,12 @@ export interface Holder {
   readonly rights: Rights;
   /** See `AclTable.revisionOf`. */
   readonly revision: number;
+}
+
+/** The service that a token belongs to, for reports of use; undefined unless it names exactly one. */
+export function knownCallerOf(holder: Holder | undefined): KnownCaller | undefined {
+  const [only, ...more] = holder?.token.serviceIdentities ?? [];
+  return only === undefined || more.length > 0 ? undefined : { service: only.name, evidence: 'token' };
 }
 
 export interface HostAclsOptions extends RoleEnvironment {

@@ -2,6 +2,7 @@
 // its `ReadUse`, so counting it costs one lookup.
 
 import type { IncomingMessage } from 'node:http';
+import { knownCallerOf } from '../../access/acl/host-acls.ts';
 import { isOwnUserAgent } from '../../common/http/own-user-agent.ts';
 import type { KnownCaller } from '../../registry/records/reports/usage-record.ts';
 import type { Program } from '../../registry/usage/api-programs.ts';
@@ -66,7 +67,6 @@ export class ReadUses {
   /** The default token of the host is that of all its clients. */
   #identityOf(request: CountedRequest): KnownCaller | undefined {
     if (!this.#access.hasAcls || tokenIn(request.headers) === undefined) return undefined;
-    const [only, ...more] = this.#access.callerOf(request, '').holder?.token.serviceIdentities ?? [];
-    return only === undefined || more.length > 0 ? undefined : { service: only.name, evidence: 'token' };
+    return knownCallerOf(this.#access.callerOf(request, '').holder);
   }
 }

@@ -1,8 +1,10 @@
 // What proxies see and checks do not: instances whose requests fail. Pure.
 
+import { xdsProblemStart } from '../../registry/records/nodes/problem-list.ts';
 import type { Trouble } from '../../registry/usage/troubles.ts';
 import { troubleAdvice, troubledName, troubleText } from '../reads/trouble-text.ts';
-import { type Finding, ok, shortened, warning } from './finding.ts';
+import { type Finding, ok, problem, shortened, warning } from './finding.ts';
+import type { ProcessProblems } from './task-findings.ts';
 
 export function trafficFindings(troubles: readonly Trouble[]): Finding[] {
   if (troubles.length === 0) return [ok('traffic', 'no proxy reports errors of an instance')];
@@ -13,6 +15,18 @@ export function trafficFindings(troubles: readonly Trouble[]): Finding[] {
         `${trouble.service}/${troubledName(trouble)} is ${troubleText(trouble)}`,
         troubleAdvice(trouble),
       ),
+    ),
+  );
+}
+
+/** A client that rejects a resource keeps the old one, so it misses drains and splits. */
+export function xdsFindings(processes: readonly ProcessProblems[]): Finding[] {
+  const advice = 'correct the settings of that client, or upgrade its library: see docs/reference/xds.md';
+  return shortened(
+    processes.flatMap(({ name, problems = [] }) =>
+      problems
+        .filter((text) => text.startsWith(xdsProblemStart))
+        .map((text) => problem('xds', `${name}: ${text}`, advice)),
     ),
   );
 }

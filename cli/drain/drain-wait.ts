@@ -11,6 +11,7 @@ import {
   combinedProgress,
   type Drain,
   type DrainProgress,
+  directClientsText,
   drainProgress,
 } from '../../registry/presence/drain-progress.ts';
 import type { DatacenterRecord } from '../../registry/records/routing/datacenter-record.ts';
@@ -109,12 +110,20 @@ async function poll(
 /** `2 requests at web/web-1 through proxy on host-a`; empty if there are none. */
 export function openText({ open }: DrainProgress, ...kinds: readonly OpenKind[]): string {
   const texts = kinds.flatMap((kind) =>
-    open.flatMap(({ connections, reader, requests, service, slot, unsure = 0, waiting = 0 }) => {
+    open.flatMap((traffic) => {
+      const { connections, direct, reader, requests, service, slot, unsure = 0, waiting = 0 } = traffic;
       const count = { requests: requests - waiting, waiting, unsure, connections }[kind];
-      return count === 0 ? [] : `${count} ${words[kind][count === 1 ? 0 : 1]} at ${service}/${slot} through ${reader}`;
+      const what = direct?.state === 'settling' ? 'the last requests' : `${count} ${words[kind][count === 1 ? 0 : 1]}`;
+      const whose = direct === undefined ? `through ${reader}` : `from ${directClientsText(traffic)}`;
+      return count === 0 ? [] : `${what} at ${service}/${slot} ${whose}`;
     }),
   );
   return listed(texts);
+}
+
+/** The direct clients that have stopped sending requests there, but may still have some open; empty if there are none. */
+export function unreportedText({ open }: DrainProgress): string {
+  return listed([...new Set(open.filter(({ direct }) => direct?.state === 'unreported').map(directClientsText))]);
 }
 
 function listed(names: readonly string[]): string {

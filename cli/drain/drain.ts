@@ -32,7 +32,7 @@ import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, durationFlag, flag } from '../verb.ts';
 import { type MarkChange, type Marked, markDrained, markNode, readMarks } from './drain-marks.ts';
-import { awaitDrain, type OpenKind, openText } from './drain-wait.ts';
+import { awaitDrain, type OpenKind, openText, unreportedText } from './drain-wait.ts';
 
 const options = {
   undo: flag('return the instance again'),
@@ -48,6 +48,7 @@ const details =
   'Returns when every DNS responder and proxy has confirmed that it no longer returns the instance, the TTL of\n' +
   'older answers has passed, and no client of a proxy waits for an answer there, in any protocol. After --timeout,\n' +
   'it names what is missing and exits with 1. Idle connections stay, and are named, unless --connections waits for them.\n' +
+  'It waits for xDS clients, Traefik and "service resolve --watch" too, and names those whose requests it cannot see.\n' +
   'It also waits for the other datacenters, and names those that it cannot read. During a move from Consul, it exits\n' +
   'with 1 while Consul returns the instance, and says how to end that.\n';
 
@@ -264,6 +265,11 @@ async function drain(session: Session, instances: readonly Marked[], request: Dr
   await reviewRest(session, instances);
   const ofKubernetes = kubernetesLine(instances.filter((it) => 'id' in it));
   if (ofKubernetes !== undefined) session.out.complain(ofKubernetes);
+  const unreported = unreportedText(progress);
+  if (unreported !== '') {
+    const advice = 'it sends no new ones, so let the instance finish its requests when you stop it';
+    session.out.complain(`Warning: cannot vouch for ${unreported}, which does not report its open requests; ${advice}`);
+  }
   const readers = count === 1 ? '1 DNS responder or proxy has' : `${count} DNS responders and proxies have`;
   session.out.write(`drained ${what}: ${readers} confirmed it\n`, {
     isDrained: true,

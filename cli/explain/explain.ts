@@ -27,6 +27,7 @@ import { followAlias, othersHidden, readRoutingIfAllowed } from '../reads/routin
 import { type ListedSync, readSyncs } from '../reads/sync-read.ts';
 import { readTroubles } from '../reads/usage-read.ts';
 import { readVacancies } from '../reads/vacancy-read.ts';
+import { readCallers, splitIgnorerNotes, unreachedNotes } from '../rules/rule-reach.ts';
 import { serviceNameOf, usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { type PlacedInstances, placeInstances } from '../sites/placed-instances.ts';
@@ -95,17 +96,23 @@ async function explainOne(session: Session, service: string, id: string | undefi
   const admission = intention && (await readOwnAdmission(session, { service: label, intention, instances: explained }));
   const nodes = await recordedNodes(session).catch(() => []);
   const rejected = rejections(nodes, { label, isFound: instances.length > 0 });
+  const callers = applied.length === 0 ? undefined : await readCallers(session);
+  const unreached = [
+    ...unreachedNotes(callers, label, applied),
+    ...(split.length > 0 ? splitIgnorerNotes(callers, label) : []),
+  ];
   if (printer.format === 'json') {
     const placement = policy && placementJson(placed, explanation);
     const rules = applied.length === 0 ? undefined : applied;
     const slots = [...refusing.keys()].map(({ slot }) => slot);
     out.write(
-      `${JSON.stringify({ ...explanation, unreadable, refusing: slots, placement, rules, troubles, virtualAddresses, intention: admission, ...field(rejected) })}\n`,
+      `${JSON.stringify({ ...explanation, unreadable, refusing: slots, placement, rules, unreached: unreached.length === 0 ? undefined : unreached, troubles, virtualAddresses, intention: admission, ...field(rejected) })}\n`,
     );
   } else if (isFound) {
     if (policy !== undefined) out.write(`${placementText({ ...placed, policy }, explanation, words)}\n`);
     out.write(explanationText(explanation, { id, nowMs, refusing, troubles, words }));
     if (applied.length > 0) out.write(`\nrules: ${printableLine(appliedRulesText(applied))}\n`);
+    for (const note of unreached) out.write(`  ${printableLine(note)}\n`);
     if (admission !== undefined) out.write(`\n${admissionText(label, admission)}`);
     if (virtualAddresses !== undefined) out.write(`\n${addressesText(service, virtualAddresses)}`);
   }

@@ -1,6 +1,7 @@
 // Reads the instances that a split divides, and stops a command whose split does not fit them.
 // split-review.ts decides what fits.
 
+import { printableLine } from '../../common/printable-text.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { everyService, policyName } from '../../registry/records/routing/routing-keys.ts';
@@ -13,6 +14,7 @@ import { readAllLayouts } from '../reads/all-layouts.ts';
 import { readRoutingIfAllowed } from '../reads/routing-read.ts';
 import type { Session } from '../session.ts';
 import { placeInstances } from '../sites/placed-instances.ts';
+import { readCallers, splitIgnorerNotes } from './rule-reach.ts';
 
 export interface Guarded {
   readonly service: string;
@@ -41,7 +43,8 @@ export async function readDivided(session: Session, service: string): Promise<re
 export async function guardSplit(session: Session, guarded: Guarded, split: Split): Promise<readonly Instance[]> {
   const instances = await readDivided(session, guarded.service);
   refuse(session, guarded, splitRefusals(split, instances));
-  for (const warning of splitWarnings(split, instances)) session.out.complain(`Warning: ${warning}`);
+  const ignorers = splitIgnorerNotes(await readCallers(session), guarded.service).map(printableLine);
+  for (const warning of [...splitWarnings(split, instances), ...ignorers]) session.out.complain(`Warning: ${warning}`);
   return instances;
 }
 

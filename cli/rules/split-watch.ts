@@ -13,7 +13,7 @@ import { everyService, policyName } from '../../registry/records/routing/routing
 import { noRules } from '../../registry/records/routing/service-rules.ts';
 import { noSplit, type Split } from '../../registry/records/routing/split.ts';
 import { emptiedServices, partName, tagOf, wantedShares } from '../../registry/resolve/split-parts.ts';
-import { proxyingHosts } from '../../registry/usage/cluster-usage.ts';
+import { trafficHosts } from '../../registry/usage/cluster-usage.ts';
 import { TrafficLook } from '../../registry/usage/traffic-look.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { readAnySpelling } from '../reads/all-layouts.ts';
@@ -22,6 +22,7 @@ import { readTroubles, readUsage } from '../reads/usage-read.ts';
 import type { Session } from '../session.ts';
 import { type Judgement, watchedTags } from './canary-judge.ts';
 import { speaksHttp } from './rule-notes.ts';
+import { hostsOf, readCallers } from './rule-reach.ts';
 import { printChange } from './rules-output.ts';
 import { changeRules, readOwnRules } from './rules-record.ts';
 import {
@@ -87,6 +88,10 @@ export function watchSplit(session: Session, options: WatchOptions): Promise<voi
       const blind = 'a connection to a virtual name counts as one request, and its error statuses are not seen';
       const advice = `if ${name} speaks HTTP, run "rollcall service rules set ${name} --protocol http"`;
       session.out.complain(`Warning: without the protocol http or grpc, ${blind}; ${advice}`);
+    }
+    const xdsHosts = hostsOf(await readCallers(session), service, 'xds');
+    if (xdsHosts !== '') {
+      session.out.complain(`Warning: the xDS clients on ${xdsHosts} count every status as an error, also NOT_FOUND`);
     }
     await finish(session, watch, await follow(session, watch));
   });
@@ -181,7 +186,7 @@ async function withConfirmedLook(
     const rights = `read ${usageRecords.prefix}* and ${trafficRecords.prefix}*, and to write ${subscriptionRecords.prefix}*`;
     throw isDenied(error.cause) ? cannotWatch(`${error.message}; this user needs to ${rights}`) : error;
   });
-  const hosts = proxyingHosts(usage).get(label)?.size ?? 0;
+  const hosts = trafficHosts(usage).get(label)?.size ?? 0;
   const look = new TrafficLook({ service: client, clock, random, label, hosts });
   try {
     const isMet = (): boolean => look.hasAsked || look.problem?.isDenied === true;

@@ -2,30 +2,46 @@
 // the resolver that DNS and the proxy ask.
 
 import { printableLine } from '../../common/printable-text.ts';
+import { nameOfQuery } from '../../registry/direct/direct-name.ts';
 import { routingPrefix } from '../../registry/records/routing/routing-keys.ts';
 import { type Known, obstacleText, type Query, type Unavailable } from '../../registry/resolve/resolution.ts';
 import { atPortNamed, byTag } from '../../registry/resolve/selector.ts';
 import { ExitError, exitCodes, RemoteError } from '../exit-error.ts';
+import type { LocalAgent } from '../local-agent.ts';
 import { serviceHint } from '../reads/known-names.ts';
 import { followAlias } from '../reads/routing-read.ts';
-import { serviceNameOf } from '../service-arguments.ts';
+import { serviceNameOf, usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { withResolver } from '../sites/command-resolver.ts';
-import { defineVerb, textFlag } from '../verb.ts';
+import { defineVerb, flag, type Invocation, textFlag } from '../verb.ts';
 import { placeOf } from './place.ts';
+import { watchResolved } from './resolve-watch.ts';
 
 export const serviceResolve = defineVerb({
   name: 'service resolve',
-  usage: 'NAME [flags]',
+  usage: 'NAME [flags] [--watch [-- COMMAND ARGS…]]',
   summary: 'prints host:port of each available instance of a service',
+  details: [
+    'With --watch, a COMMAND runs at once and after each change, with the instances and their shares on standard input.',
+    'It runs again if it fails, and never gets an empty list because the cluster is away.',
+  ].join('\n'),
   options: {
+    watch: flag('print the instances with their weights after each change, or run a command for them'),
     tag: textFlag('', 'TAG', 'only instances with this tag'),
     port: textFlag('', 'NAME', 'the port with this name instead of the default one; only instances that have it'),
     datacenter: textFlag('', 'NAME', 'the available instances of this datacenter, whatever zones and failover say'),
   },
-  async run({ args, values, session }) {
-    const service = await followAlias(session, serviceNameOf(args, 'service resolve'));
+  async run({ afterDashes, args, given, values, session }) {
     const datacenter = values.datacenter.toLowerCase() || undefined;
+    if (values.watch) {
+      const command = afterDashes ?? [];
+      if (afterDashes?.length === 0) throw usageError('no command after --');
+      const service = serviceNameOf(args.slice(0, args.length - command.length), 'service resolve');
+      const name = nameOfQuery({ service, ...values });
+      return watchResolved(session, { name, datacenter, command, agent: agentFor(session, given) });
+    }
+    if (afterDashes !== undefined && args.length > 1) throw usageError('a command after -- needs --watch');
+    const service = await followAlias(session, serviceNameOf(args, 'service resolve'));
     const selector = atPortNamed(byTag(values.tag), values.port);
     const resolution = await resolve(session, { service, datacenter, selector });
     if (resolution.kind === 'unavailable') {
@@ -58,6 +74,12 @@ export const serviceResolve = defineVerb({
     return 0;
   },
 });
+
+/** The agent answers for its own cluster and zone, so it is not asked if the user names others. */
+function agentFor({ agent, env, openAgent }: Session, given: Invocation['given']): LocalAgent | undefined {
+  const isElsewhere = ['endpoints', 'discovery-srv', 'zone'].some((name) => given.has(name));
+  return agent ?? (env.CONSUL_HTTP_ADDR || !isElsewhere ? openAgent?.() : undefined);
+}
 
 /** Reports on stderr what could not be read on the way. */
 function resolve(session: Session, query: Query): Promise<Known | Unavailable> {

@@ -8,7 +8,7 @@ import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { reportedKey } from '../../registry/records/reports/proxy-reports.ts';
 import { type Split, splitText } from '../../registry/records/routing/split.ts';
 import { partName, partsOf, tagOf } from '../../registry/resolve/split-parts.ts';
-import { proxyingHosts } from '../../registry/usage/cluster-usage.ts';
+import { trafficHosts } from '../../registry/usage/cluster-usage.ts';
 import { TrafficLook } from '../../registry/usage/traffic-look.ts';
 import type { Traffic, TrafficRow } from '../../registry/usage/traffic-sum.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
@@ -31,7 +31,8 @@ export const serviceTraffic = defineVerb({
   name: 'service traffic',
   usage: 'NAME [flags]',
   summary: 'shows requests a second, errors and latency for each instance of a service, as all proxies see them',
-  details: 'Prints the last ten seconds again and again, until it is interrupted. Only proxied traffic is seen.',
+  details:
+    'Prints the last ten seconds again and again, until it is interrupted. Only the traffic of proxies and xDS clients is seen.',
   options: {
     duration: durationFlag('0s', 'print one table for about this time, and end; proxies report every 2 s', {
       minMs: 0,
@@ -42,7 +43,7 @@ export const serviceTraffic = defineVerb({
     const service = await followAlias(session, serviceNameOf(args, 'service traffic'));
     const { client, clock, random } = session;
     const label = labelOfService(service);
-    const hosts = proxyingHosts(await readUsage(session)).get(label)?.size ?? 0;
+    const hosts = trafficHosts(await readUsage(session)).get(label)?.size ?? 0;
     let instances = await readAnySpelling(session, service);
     if (instances.length === 0 && hosts === 0) {
       throw new ExitError(

@@ -11,13 +11,10 @@ import { changeWords, isReported, type JournalEntry, subjectOf } from '../../reg
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
-import { type CommandEnvironment, startCommand } from '../terminal/child-command.ts';
+import { type CommandEnvironment, runWithin } from '../terminal/child-command.ts';
 import { defineVerb, durationFlag, textFlag } from '../verb.ts';
 import { followChanges, followErrors } from './change-stream.ts';
 import { entryRow } from './entry-text.ts';
-
-/** Between SIGTERM and SIGKILL for a command that takes too long. */
-const killAfterMs = 5_000;
 
 export const serviceWatch = defineVerb({
   name: 'service watch',
@@ -82,13 +79,8 @@ interface Run {
 }
 
 async function runFor({ clock, env, out }: Session, { command, entry, timeoutMs }: Run): Promise<void> {
-  const running = startCommand(command, { ...env, ...variablesOf(entry) }, `${JSON.stringify(entry)}\n`);
-  let timer = clock.after(timeoutMs, () => {
-    running.signal('SIGTERM');
-    timer = clock.after(killAfterMs, () => running.signal('SIGKILL'));
-  });
-  const { failure } = await running.ended;
-  timer.cancel();
+  const input = `${JSON.stringify(entry)}\n`;
+  const { failure } = await runWithin(command, { clock, env: { ...env, ...variablesOf(entry) }, input, timeoutMs });
   if (failure !== undefined)
     out.complain(`${command[0]}: ${failure} (${entry.event} of ${entry.service}/${entry.name})`);
 }

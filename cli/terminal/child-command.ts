@@ -2,6 +2,9 @@
 // stderr. Failures are reported in the words of Go's os/exec, which etcdctl's users know.
 
 import { spawn } from 'node:child_process';
+import type { Clock } from '../../common/runtime/clock.ts';
+
+const killAfterMs = 5_000;
 
 export type CommandEnvironment = Readonly<Record<string, string | undefined>>;
 
@@ -54,6 +57,26 @@ export function startCommand(
     });
   });
   return { pid: child.pid, ended, signal: (signal) => void child.kill(signal) };
+}
+
+export interface LimitedRun {
+  readonly env: CommandEnvironment;
+  readonly input: string;
+  readonly timeoutMs: number;
+  readonly clock: Clock;
+}
+
+/** A command that takes too long gets SIGTERM, and then SIGKILL. */
+export async function runWithin(
+  command: readonly string[],
+  { clock, env, input, timeoutMs }: LimitedRun,
+): Promise<CommandEnd> {
+  const running = startCommand(command, env, input);
+  let timer = clock.after(timeoutMs, () => {
+    running.signal('SIGTERM');
+    timer = clock.after(killAfterMs, () => running.signal('SIGKILL'));
+  });
+  return running.ended.finally(() => timer.cancel());
 }
 
 function notStarted(program: string, error: NodeJS.ErrnoException): string {

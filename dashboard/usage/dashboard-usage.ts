@@ -12,7 +12,7 @@ import { type GuardRecords, guardRecordsOf } from '../../network/intentions/revi
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { Freshness } from '../../registry/catalog/source.ts';
 import { guardPrefix } from '../../registry/records/intentions/guard-records.ts';
-import { type ClusterUsage, proxyingHosts } from '../../registry/usage/cluster-usage.ts';
+import { type ClusterUsage, trafficHosts } from '../../registry/usage/cluster-usage.ts';
 import type { UsageCache } from '../../registry/usage/usage-cache.ts';
 import { type ClientRights, TrafficLooks, type TrafficLooksOptions } from './traffic-looks.ts';
 import type { ServiceTraffic } from './usage-messages.ts';
@@ -30,7 +30,7 @@ export class DashboardUsage {
   readonly #options: DashboardUsageOptions;
   readonly #looks: TrafficLooks;
   readonly #views = new WeakMap<ClusterUsage, Promise<UsageView>>();
-  readonly #proxying = new WeakMap<ClusterUsage, ReturnType<typeof proxyingHosts>>();
+  readonly #proxying = new WeakMap<ClusterUsage, ReturnType<typeof trafficHosts>>();
 
   constructor(options: DashboardUsageOptions) {
     this.#options = options;
@@ -66,7 +66,7 @@ export class DashboardUsage {
   /** Rejects if the reports cannot be read. */
   async traffic(label: string, rights: ClientRights): Promise<ServiceTraffic> {
     const usage = await this.#options.reports.read();
-    const proxying = this.#proxying.get(usage) ?? proxyingHosts(usage);
+    const proxying = this.#proxying.get(usage) ?? trafficHosts(usage);
     this.#proxying.set(usage, proxying);
     return this.#looks.ask({ label, rights, hosts: proxying.get(label)?.size ?? 0 });
   }

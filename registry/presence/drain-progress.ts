@@ -4,6 +4,7 @@
 // other datacenters write their records into their own clusters.
 
 import { isDenied } from '../../common/client/is-denied.ts';
+import { printableLine } from '../../common/printable-text.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
@@ -29,7 +30,7 @@ export interface DrainProgress {
   readonly unable: number;
   /** How long clients may go on using an answer. */
   readonly ttlSeconds: number;
-  /** What each proxy has at each of the instances. */
+  /** What each proxy, and the direct clients of each reader, have at each of the instances. */
   readonly open: readonly (OpenTraffic & { readonly reader: string })[];
 }
 
@@ -100,16 +101,27 @@ export async function drainProgress(
     const record = modRevision < revision && value.includes('"isAdding"') ? readerRecords.parse(value) : undefined;
     return record?.isAdding && record.follows && followedBy(record).length < names.length ? record.name : [];
   });
-  const missing = [...behind, ...undecided.filter((name) => !behind.includes(name))];
   const drained = new Set(instances.map(nameOf));
-  const open = readers.flatMap(({ name, open = [] }) => open.map((traffic) => ({ ...traffic, reader: name })));
+  const open = readers
+    .flatMap(({ name, open = [] }) => open.map((traffic) => ({ ...traffic, reader: name })))
+    .filter((traffic) => drained.has(nameOf(traffic)));
+  const isUnconfirmed = ({ direct }: OpenTraffic): boolean => direct?.state === 'unconfirmed';
+  const clients = new Set(open.filter(isUnconfirmed).map(directClientsText));
+  const missing = [...behind, ...undecided.filter((name) => !behind.includes(name)), ...clients];
   return {
-    open: open.filter((traffic) => drained.has(nameOf(traffic))),
+    open: open.filter((traffic) => !isUnconfirmed(traffic)),
     confirmed: readers.length - behind.length,
     missing: missing.sort(),
     unable: remote === undefined ? 0 : records.filter(({ remotes }) => remotes === undefined).length,
     ttlSeconds: Math.max(0, ...readers.map(({ ttlSeconds }) => ttlSeconds)),
   };
+}
+
+/** `gRPC Go at 127.0.0.1:41234 and 2 more through host on host-a` */
+export function directClientsText({ direct, reader }: DrainProgress['open'][number]): string {
+  const { clients = 0, names = [] } = direct ?? {};
+  const more = clients > names.length ? ` and ${clients - names.length} more` : '';
+  return printableLine(`${names.join(', ')}${more} through ${reader}`);
 }
 
 function readersOfUs({ name, remotes = [], ttlSeconds }: ReaderRecord, remote: RemoteReaders): readonly Reader[] {

@@ -8,6 +8,7 @@ import { usageAgeMaxMs } from '../records/lifetimes.ts';
 import { labelOfService, namesBelow } from '../records/names/dns-label.ts';
 import {
   coveredUntilMs,
+  type DirectKind,
   inUseMs,
   type KnownCaller,
   type LookupMethod,
@@ -39,7 +40,9 @@ export interface Caller extends Recency {
   readonly hostServices: readonly string[];
   /** Only on evidence. */
   readonly caller?: KnownCaller | undefined;
-  readonly how: LookupMethod;
+  readonly how: LookupMethod | DirectKind;
+  /** It reads a list of the API to which no split applies. */
+  readonly ignoresSplit?: true;
   /** The empty tag stands for all instances. */
   readonly tags: readonly string[];
   /** The datacenter that the client asks for. */
@@ -56,7 +59,7 @@ export interface MissingName extends Recency {
   readonly datacenter?: string | undefined;
   /** In the same form: `web`, or `v2.web` if only the tag is wrong. */
   readonly nearest?: string | undefined;
-  readonly how: readonly LookupMethod[];
+  readonly how: readonly Caller['how'][];
   readonly hosts: readonly string[];
 }
 
@@ -148,7 +151,7 @@ export class UsageIndex {
         record.node,
         use.caller?.service,
         use.caller?.evidence,
-        use.how,
+        use.direct ?? use.how,
         use.datacenter,
         use.alias ?? use.name,
       ].join('\n');
@@ -160,7 +163,8 @@ export class UsageIndex {
         hostDatacenter: remote,
         hostServices: remote === undefined ? this.servicesOn(record.node) : [],
         caller: use.caller,
-        how: use.how,
+        how: use.direct ?? use.how,
+        ...(all.some((each) => each.isInUse && each.use.ignoresSplit) && { ignoresSplit: true as const }),
         alias: all.at(-1)!.use.alias,
         tags: distinct(all.flatMap(({ use: { tag = '' } }) => (tag === wrongTag ? [] : tag))),
         datacenter: use.datacenter ?? record.datacenter,
@@ -182,7 +186,7 @@ export class UsageIndex {
         name: all[0].use.spelling ?? all[0].use.name,
         tag: all[0].use.tag,
         datacenter: all[0].use.datacenter,
-        how: distinct(all.map(({ use }) => use.how)),
+        how: distinct(all.map(({ use }) => use.direct ?? use.how)),
         hosts: distinct(all.map(({ record }) => record.node)),
         ...latest(all),
       }),

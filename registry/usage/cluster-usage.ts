@@ -5,7 +5,7 @@ import { agentHolder, leaseRecords } from '../records/leases/lease-record.ts';
 import { isSyncNode } from '../records/names/node-name.ts';
 import { readerOfName, readerRecords } from '../records/reports/reader-record.ts';
 import { type Reporter, reporterKey, reporterOf } from '../records/reports/usage-keys.ts';
-import { coveredUntilMs, type UsageRecord, usageRecords } from '../records/reports/usage-record.ts';
+import { coveredUntilMs, type UsageRecord, type Use, usageRecords } from '../records/reports/usage-record.ts';
 
 /** Most records have 1 kB, but one may have hundreds. */
 const pageKeys = 200;
@@ -53,11 +53,20 @@ function clusterUsage(
 }
 
 /** By the label of each service: the nodes whose proxies use it now. */
-export function proxyingHosts({ records }: ClusterUsage): ReadonlyMap<string, ReadonlySet<string>> {
+export function proxyingHosts(usage: ClusterUsage): ReadonlyMap<string, ReadonlySet<string>> {
+  return hostsWith(usage, ({ how }) => how === 'proxy');
+}
+
+/** The same for the nodes that can report its traffic. */
+export function trafficHosts(usage: ClusterUsage): ReadonlyMap<string, ReadonlySet<string>> {
+  return hostsWith(usage, ({ direct, how }) => how === 'proxy' || direct === 'xds');
+}
+
+function hostsWith({ records }: ClusterUsage, counts: (use: Use) => boolean): Map<string, Set<string>> {
   const hosts = new Map<string, Set<string>>();
   for (const { isCurrent, node, uses } of records) {
-    for (const { how, isOngoing, name } of isCurrent ? uses : []) {
-      if (how === 'proxy' && isOngoing) hosts.set(name, (hosts.get(name) ?? new Set<string>()).add(node));
+    for (const { isOngoing, name } of isCurrent ? uses.filter(counts) : []) {
+      if (isOngoing) hosts.set(name, (hosts.get(name) ?? new Set<string>()).add(node));
     }
   }
   return hosts;

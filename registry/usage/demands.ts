@@ -2,14 +2,22 @@
 
 import type { Selection } from '../catalog/selection.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
-import { type Demand, type KnownCaller, type LookupMethod, wrongTag } from '../records/reports/usage-record.ts';
+import {
+  type Demand,
+  type DirectKind,
+  type KnownCaller,
+  type LookupMethod,
+  wrongTag,
+} from '../records/reports/usage-record.ts';
 import type { Known, Query, Unavailable } from '../resolve/resolution.ts';
+import { everyInstance } from '../resolve/selector.ts';
 
 /** A client's text is cut to this length. */
 const charsMax = 100;
 
 export interface Asked {
   readonly how: LookupMethod;
+  readonly direct?: DirectKind | undefined;
   readonly query: Query;
   readonly resolution: Known | Unavailable;
   /** As the client wrote it; several are separated by commas. */
@@ -26,7 +34,10 @@ export interface Demands {
 }
 
 /** `home`: the name of our datacenter. */
-export function demandsOf({ caller, how, query, resolution: { kind, tiers }, tag }: Asked, home: string): Demands {
+export function demandsOf(
+  { caller, direct, how, query, resolution: { kind, tiers }, tag }: Asked,
+  home: string,
+): Demands {
   const asked = query.datacenter ?? home;
   const fallbacks = [...new Set(tiers.map(({ datacenter }) => datacenter))].filter((name) => name !== asked).sort();
   const label = labelOfService(query.service);
@@ -35,13 +46,15 @@ export function demandsOf({ caller, how, query, resolution: { kind, tiers }, tag
     name,
     ...(name !== label && { alias: label }),
     how,
+    ...(direct && { direct }),
+    ...(how === 'api' && query.selector === everyInstance && { ignoresSplit: true }),
     tag: tag?.slice(0, charsMax).toLowerCase() || undefined,
     datacenter: asked === home ? undefined : asked,
     fallbacks: fallbacks.length === 0 ? undefined : fallbacks,
     caller,
   };
   // In DNS, `a.b` and `a-b` are one service. The API tells them apart.
-  const spelling = how === 'api' && name === label ? query.service.toLowerCase() : undefined;
+  const spelling = how === 'api' && direct === undefined && name === label ? query.service.toLowerCase() : undefined;
   const isKnown = kind !== 'unavailable';
   if (!tiers.some(({ whole }) => hasName(whole, spelling))) {
     return isKnown ? { missing: { ...demand, spelling: spelling?.slice(0, charsMax) } } : {};

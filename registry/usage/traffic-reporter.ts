@@ -5,6 +5,7 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { FollowedKeys } from '../../common/client/watch/follow-keys.ts';
 import { WatchStream } from '../../common/client/watch/watch-stream.ts';
 import { storeWithin } from '../../common/records/record-keys.ts';
+import { cached } from '../../common/runtime/cached.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { inBackground } from '../../common/wire/api/background-call.ts';
@@ -86,16 +87,29 @@ export class TrafficReporter {
   }
 
   count(instance: Instance, { fault, isFirst, latencyMs }: Outcome): void {
-    const meter = this.#meters.size === 0 ? undefined : this.#meters.get(labelOfService(instance.service));
-    if (meter === undefined || fault === 'frozen') return;
-    const key = reportedKey(instance);
-    const counts = meter.counts.get(key) ?? { instance, requests: 0, failed: 0, latencies: {} };
-    meter.counts.set(key, counts);
+    const counts = fault === 'frozen' ? undefined : this.#countsOf(instance);
+    if (counts === undefined) return;
     if (isFirst) counts.requests++;
     if (fault !== undefined) counts.failed++;
     if (latencyMs === undefined) return;
     const bucket = latencyBucket(latencyMs);
     counts.latencies[bucket] = (counts.latencies[bucket] ?? 0) + 1;
+  }
+
+  /** Counts the calls that a direct client has finished. Its report has no latencies. */
+  add(instance: Instance, { failed, requests }: Pick<Counts, 'failed' | 'requests'>): void {
+    const counts = requests === 0 ? undefined : this.#countsOf(instance);
+    if (counts === undefined) return;
+    counts.requests += requests;
+    counts.failed += failed;
+  }
+
+  /** Undefined while nobody looks at its service. */
+  #countsOf(instance: Instance): Counts | undefined {
+    const meter = this.#meters.size === 0 ? undefined : this.#meters.get(labelOfService(instance.service));
+    return (
+      meter && cached(meter.counts, reportedKey(instance), () => ({ instance, requests: 0, failed: 0, latencies: {} }))
+    );
   }
 
   close(): void {

@@ -90,8 +90,10 @@ export class UseTable {
     return this.remove((tally) => removed.has(tally));
   }
 
-  #tallyOf({ alias, caller, datacenter, fallbacks, how, name, spelling, tag }: Demand, spare = 0): Tally | undefined {
-    const demand = { name, alias, spelling, how, tag, datacenter, fallbacks, caller };
+  #tallyOf(asked: Demand, spare = 0): Tally | undefined {
+    const { alias, caller, datacenter, direct, fallbacks, how, ignoresSplit, name, spelling, tag } = asked;
+    const marks = { ...(direct && { direct }), ...(ignoresSplit && { ignoresSplit }) };
+    const demand = { name, alias, spelling, how, ...marks, tag, datacenter, fallbacks, caller };
     const key = demandKey(demand);
     if (!this.#tallies.has(key) && this.size < this.#sizeMax + spare) {
       this.#tallies.set(key, {

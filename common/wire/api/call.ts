@@ -10,6 +10,8 @@ export interface Call {
   readonly timeoutMs: number | undefined;
   /** `address:port` of the caller, for logs. */
   readonly peer: string;
+  /** The same object for all calls of one gRPC connection, also on a Unix socket; undefined for other transports. */
+  readonly connection?: object | undefined;
   /** `host:port` as the caller has dialed it: its own claim, and undefined within the process. */
   readonly authority?: string | undefined;
   /** The common name in the caller's verified client certificate; undefined without one. */

@@ -87,6 +87,10 @@ export abstract class ServerCall implements Call {
     return this.info.timeoutMs;
   }
 
+  get connection(): object {
+    return this.context;
+  }
+
   get peer(): string {
     return this.context.peer;
   }

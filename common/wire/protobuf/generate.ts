@@ -28,6 +28,10 @@ export function generated(root: string): { path: string; text: string }[] {
     },
     { path: 'common/wire/api/generated/descriptors.ts', text: generateDescriptors(served, { banner }) },
     {
+      path: 'proxy/xds/generated/messages.ts',
+      text: generateMessages(parseProto(read('proxy/xds/proto')), { common: '../../../common/', banner }),
+    },
+    {
       path: 'server/commands/generated/commands.ts',
       text: generateMessages(commands, {
         common: '../../../common/',

@@ -16,7 +16,8 @@ export type ProblemSubject =
   | 'login file'
   | 'registrations'
   | 'rights'
-  | 'tasks';
+  | 'tasks'
+  | 'xds';
 
 export class ProblemList {
   readonly #bySubject = new Map<ProblemSubject, readonly string[]>();
@@ -75,6 +76,9 @@ export function parseLimitProblem(text: string): LimitProblem | undefined {
   const holder = text.slice(`${head}, the largest part by `.length);
   return { limit: limit!, percent: Number(percent), holder: holder === '' ? undefined : holder };
 }
+
+/** Begins each problem that is about a client of the xDS port. */
+export const xdsProblemStart = 'the xDS client ';
 
 const problemsMax = 10;
 

@@ -134,6 +134,10 @@ export function latencyMsOf(bucket: number): number {
 }
 
 /** Equal for all reports about one instance. */
-export function reportedKey({ datacenter = '', service, slot }: Omit<ReportedInstance, 'requests' | 'failed'>): string {
+export function reportedKey({
+  datacenter = '',
+  service,
+  slot,
+}: Pick<ReportedInstance, 'datacenter' | 'service' | 'slot'>): string {
   return `${datacenter}/${service}/${slot}`;
 }

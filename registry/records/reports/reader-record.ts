@@ -15,7 +15,15 @@ const openMax = 1_000;
 
 const integer = v.pipe(v.number(), v.safeInteger());
 
-/** What a proxy has open at an instance that gets no new clients. */
+/**
+ * Why a direct client may still use an instance. `unconfirmed`: it has not accepted a list without the instance.
+ * `settling`: it has, and its next load report or the end of a grace period is due. `calling`: it reports open calls.
+ * `unreported`: nothing says whether it has any.
+ */
+export const directStates = ['unconfirmed', 'settling', 'calling', 'unreported'] as const;
+export type DirectState = (typeof directStates)[number];
+
+/** What a proxy, or a direct client, has open at an instance that gets no new clients. */
 const openTraffic = v.object({
   service: v.string(),
   slot: v.string(),
@@ -27,6 +35,13 @@ const openTraffic = v.object({
   waiting: v.optional(integer),
   /** Those of `connections` whose clients may be waiting too. Absent like `waiting`. */
   unsure: field.optionalNumber,
+  /**
+   * Set if this is about direct clients; `names` has the first few. A client that must be waited for counts as a
+   * request, so older commands wait for it too.
+   */
+  direct: field.optional(
+    v.object({ state: v.picklist(directStates), clients: integer, names: field.list(field.text) }),
+  ),
 });
 /** `datacenter` is set only for an instance in another datacenter, and never stored. */
 export type OpenTraffic = field.Value<typeof openTraffic> & { readonly datacenter?: string | undefined };
@@ -92,7 +107,7 @@ export type DnsLack = keyof Pick<ReaderState, 'lacksToken' | 'lacksRights'>;
 
 /** Whether a key under an agent's lease is the record of its process, in a registry of any prefix. */
 export function isReaderRecord(key: string): boolean {
-  return /\/answering\/host-on-[^/]*~[0-9a-f]+$/.test(key);
+  return /\/answering\/(?:host|agent)-on-[^/]*~[0-9a-f]+$/.test(key);
 }
 
 /** `/rollcall/answering/dns-on-host-a~`, the prefix of the records with this name. */
@@ -109,8 +124,9 @@ export function readerOfName(name: string): Reporter {
 /** The field `open` of a position. */
 export function openField(open: readonly OpenTraffic[]): Pick<ReadPosition, 'open'> {
   const first = open.toSorted((a, b) => b.requests - a.requests).slice(0, openMax);
-  const traffic = first.map(({ service, slot, requests, connections, waiting, unsure }) => {
-    return { service, slot, requests, connections, ...(waiting ? { waiting } : {}), ...(unsure ? { unsure } : {}) };
+  const traffic = first.map(({ service, slot, requests, connections, waiting, unsure, direct }) => {
+    const optional = { ...(waiting ? { waiting } : {}), ...(unsure ? { unsure } : {}), ...(direct && { direct }) };
+    return { service, slot, requests, connections, ...optional };
   });
   return traffic.length === 0 ? {} : { open: traffic };
 }

@@ -18,6 +18,10 @@ const fallbacksMax = 32;
 /** Stands for all tags that a service does not have. There may be any number of them. */
 export const wrongTag = '?';
 
+/** The programs that get instances with their shares, and connect by themselves. `watch` is `service resolve --watch`. */
+export const directKinds = ['xds', 'traefik', 'watch'] as const;
+export type DirectKind = (typeof directKinds)[number];
+
 /** What a client has asked for, and when. */
 const use = v.object({
   /** The label of the service. For a reader of everything, the name of its program. */
@@ -27,6 +31,10 @@ const use = v.object({
   /** For a missing name: as the client of the API wrote it, in lower case. */
   spelling: field.optionalText,
   how: v.picklist(['dns', 'api', 'proxy']),
+  /** A direct client is stored as one of the API, because releases up to 0.6.0 drop a use whose `how` they do not know. */
+  direct: field.optional(v.picklist(directKinds)),
+  /** It has read a list of the API to which no split applies. Releases up to 0.6.0 do not say. */
+  ignoresSplit: field.optionalFlag,
   tag: field.optionalText,
   /** Absent for that of the host. */
   datacenter: field.optionalText,
@@ -80,13 +88,15 @@ export function demandKey({
   alias = '',
   caller,
   datacenter = '',
+  direct,
   fallbacks = [],
   how,
+  ignoresSplit = false,
   name,
   spelling = name,
   tag = '',
 }: Demand): string {
-  return `${spelling}\n${how}\n${datacenter}\n${fallbacks}\n${caller?.service}\n${caller?.evidence}\n${alias}\n${tag}`;
+  return `${spelling}\n${direct ?? how}\n${ignoresSplit}\n${datacenter}\n${fallbacks}\n${caller?.service}\n${caller?.evidence}\n${alias}\n${tag}`;
 }
 
 /** The latest time at which the process can have run, if it no longer renews its record. */

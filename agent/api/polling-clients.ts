@@ -1,0 +1,114 @@
+// The direct clients that ask the agent's API again and again: Traefik, and `service resolve --watch`. They have no
+// connection that lasts, so a client that stays away for too long counts as gone.
+
+import { cached } from '../../common/runtime/cached.ts';
+import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import { FairShare, type Holder } from '../../common/runtime/limits/fair-share.ts';
+import type { ClientFacts, DirectClient } from '../../registry/direct/direct-client.ts';
+import type { DirectClients } from '../../registry/direct/direct-clients.ts';
+import { type Holding, listOf } from '../../registry/direct/holding.ts';
+import type { Allotment } from '../../registry/resolve/allotments.ts';
+import { Refusal } from '../refusal.ts';
+
+const clientsMax = 500;
+
+/** What a client gets for one name. */
+export interface Delivery {
+  readonly name: string;
+  readonly service: string;
+  readonly allotments: readonly Allotment[];
+}
+
+interface PollingOptions {
+  readonly directClients: DirectClients;
+  readonly clock: Clock;
+}
+
+export class PollingClient {
+  /** When it last asked, on the monotonic clock; undefined during its first request. */
+  askedMs: number | undefined;
+  /** That of the last list that it was sent, if it has one. */
+  hash: string | undefined;
+  readonly #options: PollingOptions;
+  readonly #client: DirectClient;
+  readonly #names = new Map<string, Delivery & { readonly holding: Holding }>();
+  readonly #onEnd: () => void;
+  #expiry: Timer | undefined;
+  #isClosed = false;
+
+  constructor(facts: ClientFacts, options: PollingOptions, onEnd: () => void) {
+    this.#options = options;
+    this.#client = options.directClients.add(facts);
+    this.#onEnd = onEnd;
+  }
+
+  /** What it was last sent for this name. */
+  lastOf(name: string): Delivery | undefined {
+    return this.#names.get(name);
+  }
+
+  /** It is sent these names, and no others. Its first request says nothing about the lists that it has already. */
+  offer(deliveries: readonly Delivery[]): void {
+    const { clock, directClients } = this.#options;
+    const before = new Map(this.#names);
+    this.#names.clear();
+    for (const delivery of deliveries) {
+      const holding = before.get(delivery.name)?.holding ?? directClients.hold(this.#client, delivery.service, true);
+      directClients.offer(holding, delivery.service, listOf(delivery.allotments.map(({ instance }) => instance)));
+      this.#names.set(delivery.name, { ...delivery, holding });
+    }
+    for (const [name, { holding }] of before) if (!this.#names.has(name)) holding.release(clock.monotonicMs());
+  }
+
+  /** It uses what it was last sent. */
+  accept(): void {
+    for (const { holding } of this.#names.values()) holding.accept(this.#options.clock.monotonicMs());
+  }
+
+  /** It counts as gone unless it asks again within this time. */
+  expectWithin(ms: number): void {
+    this.#expiry?.cancel();
+    if (!this.#isClosed) this.#expiry = this.#options.clock.after(ms, () => this.end());
+  }
+
+  /** The agent stops, and the client stays known to the next one. */
+  close(): void {
+    this.#expiry?.cancel();
+    this.#isClosed = true;
+  }
+
+  end(): void {
+    if (this.#isClosed) return;
+    this.close();
+    this.#options.directClients.remove(this.#client);
+    this.#onEnd();
+  }
+}
+
+export class PollingClients {
+  readonly limit = new FairShare({ name: 'polling clients', max: clientsMax });
+  readonly #options: PollingOptions;
+  /** By id. */
+  readonly #clients = new Map<string, PollingClient>();
+
+  constructor(options: PollingOptions) {
+    this.#options = options;
+  }
+
+  /** Throws a Refusal if a new one would be too many. */
+  of(facts: ClientFacts, holder: Holder): PollingClient {
+    return cached(this.#clients, facts.id, () => {
+      const release = this.limit.take(holder);
+      if (release === undefined)
+        throw new Refusal(429, `${clientsMax} programs already follow services through this agent`);
+      return new PollingClient(facts, this.#options, () => {
+        this.#clients.delete(facts.id);
+        release();
+      });
+    });
+  }
+
+  close(): void {
+    for (const client of this.#clients.values()) client.close();
+  }
+}

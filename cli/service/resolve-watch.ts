@@ -1,0 +1,137 @@
+// `service resolve --watch`: gives the instances of a name with their shares to a command, at once and after each change.
+// It asks the agent of its host, so that drains wait for the command, and reads the cluster only if there is no agent.
+
+import { hostname } from 'node:os';
+import { printableLine } from '../../common/printable-text.ts';
+import { createBackoff } from '../../common/runtime/backoff.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import { jsonAs } from '../../common/runtime/json-in.ts';
+import { sleep } from '../../common/runtime/wait.ts';
+import { directAllotments, queryOfName } from '../../registry/direct/direct-name.ts';
+import { type ResolvedList, resolvedList, resolvedListOf, resolvePath } from '../../registry/direct/resolved-list.ts';
+import { unaliased } from '../../registry/records/routing/service-alias.ts';
+import { obstacleText } from '../../registry/resolve/resolution.ts';
+import { type LocalAgent, NoAgent } from '../local-agent.ts';
+import { readAliases } from '../reads/routing-read.ts';
+import type { Session } from '../session.ts';
+import { withResolver } from '../sites/command-resolver.ts';
+import { runWithin } from '../terminal/child-command.ts';
+
+/** The changes within this time after a first one share a run. */
+const gatherMs = 200;
+/** From the start of one run to that of the next. A reload costs a server its idle connections. */
+const runPeriodMs = 1_000;
+const commandMs = 60_000;
+const retry = { minMs: 1_000, maxMs: 10_000 } as const;
+const agentWaitSeconds = 60;
+const clusterPollMs = 1_000;
+
+export interface WatchRequest {
+  /** As `queryOfName` reads it. */
+  readonly name: string;
+  readonly datacenter: string | undefined;
+  /** Empty: the lists are printed. */
+  readonly command: readonly string[];
+  /** Undefined if the user has named a cluster. */
+  readonly agent: LocalAgent | undefined;
+}
+
+/** Runs until the process is ended. A list that cannot be read is never passed on, so the last one stays in force. */
+export async function watchResolved(session: Session, request: WatchRequest): Promise<never> {
+  const { clock, out, random } = session;
+  const source = new ListSource(session, request);
+  const backoff = createBackoff({ ...retry, random });
+  let applied: string | undefined;
+  let ranMs = Number.NEGATIVE_INFINITY;
+  let problem = '';
+  for (;;) {
+    try {
+      let list = await source.read(applied);
+      if (applied !== undefined && list.hash !== applied) {
+        await sleep(clock, Math.max(gatherMs, ranMs + runPeriodMs - clock.monotonicMs()));
+        list = await source.read(undefined);
+      }
+      if (list.hash !== applied) {
+        // A command that fails may have done a part of its work.
+        [applied, ranMs] = [undefined, clock.monotonicMs()];
+        await apply(session, request.command, list);
+        applied = list.hash;
+      }
+      if (problem !== '') out.complain(`${request.name} is up to date again`);
+      problem = '';
+      backoff.reset();
+    } catch (error) {
+      if (messageOf(error) !== problem) out.complain(`Warning: ${printableLine(messageOf(error))}; trying again`);
+      problem = messageOf(error);
+      await sleep(clock, backoff.nextMs());
+    }
+  }
+}
+
+/** Rejects if the command fails. */
+async function apply(
+  { clock, env, out, printer }: Session,
+  command: readonly string[],
+  list: ResolvedList,
+): Promise<void> {
+  const isJson = printer.format === 'json';
+  const lines = list.instances.map(({ hostPort, weight }) => `${printableLine(hostPort)} ${weight}\n`);
+  const input = isJson ? `${JSON.stringify(list)}\n` : lines.join('');
+  if (command.length === 0) return out.write(isJson ? input : `${input}\n`);
+  const { failure } = await runWithin(command, { clock, env, input, timeoutMs: commandMs });
+  if (failure !== undefined) throw new Error(`${command[0]}: ${failure}`);
+}
+
+class ListSource {
+  readonly #session: Session;
+  readonly #request: WatchRequest;
+  /** Once the agent has answered, it is waited for. Its answers have a history, and outlast the cluster. */
+  #way: 'agent' | 'cluster' | undefined;
+
+  constructor(session: Session, request: WatchRequest) {
+    this.#session = session;
+    this.#request = request;
+  }
+
+  /** With the hash of the list that is in use, this waits for some time for another. */
+  async read(applied: string | undefined): Promise<ResolvedList> {
+    const { agent } = this.#request;
+    try {
+      if (agent !== undefined) return await this.#fromAgent(agent, applied);
+    } catch (error) {
+      if (this.#way === 'agent' || !(error instanceof NoAgent)) throw error;
+    }
+    if (applied !== undefined) await sleep(this.#session.clock, clusterPollMs);
+    const list = await this.#fromCluster();
+    if (this.#way === undefined)
+      this.#session.out.complain('Note: this reads the cluster and not an agent, so drains do not wait for it');
+    this.#way = 'cluster';
+    return list;
+  }
+
+  async #fromAgent(agent: LocalAgent, applied: string | undefined): Promise<ResolvedList> {
+    const { datacenter, name } = this.#request;
+    const query = new URLSearchParams({
+      client: `service resolve ${process.pid} on ${hostname()}`,
+      ...(datacenter && { dc: datacenter }),
+      ...(applied && { hash: applied, wait: `${agentWaitSeconds}s` }),
+    });
+    const target = `${resolvePath}/${encodeURIComponent(name)}?${query}`;
+    const { text } = await agent.request({ target, timeoutMs: 1_250 * agentWaitSeconds });
+    const list = jsonAs(resolvedList, text);
+    if (list === undefined) throw new NoAgent('the agent gives no shares, which needs Rollcall 0.7.0 or later');
+    this.#way = 'agent';
+    return list;
+  }
+
+  async #fromCluster(): Promise<ResolvedList> {
+    const { datacenter, name } = this.#request;
+    const query = { ...queryOfName(name), datacenter };
+    const service = unaliased(await readAliases(this.#session), query.service);
+    return withResolver(this.#session, { service, namesDatacenter: true }, async (resolver) => {
+      const resolution = await resolver.settle({ ...query, service });
+      if (resolution.kind === 'unavailable') throw new Error(obstacleText(resolution.obstacle));
+      return resolvedListOf(service, directAllotments(resolver, resolution), resolver.home.datacenter);
+    });
+  }
+}

@@ -1,0 +1,109 @@
+// One connection to the xDS port, as drains see it. Its streams of load reports say nothing about who sends them, so
+// the connection ties them to its subscriptions. What differs between the libraries is decided here.
+
+import type { Clock } from '../../common/runtime/clock.ts';
+import { shownName } from '../../common/runtime/limits/holder-names.ts';
+import type { Random } from '../../common/runtime/random.ts';
+import type { DirectClient, LoadReports } from '../../registry/direct/direct-client.ts';
+import type { DirectClients } from '../../registry/direct/direct-clients.ts';
+import type { Holding } from '../../registry/direct/holding.ts';
+import type { TrafficReporter } from '../../registry/usage/traffic-reporter.ts';
+import type { ClusterStats, DiscoveryRequest } from './generated/messages.ts';
+import { keyOfLocality } from './resources.ts';
+import { type Snapshot, subsetsMax } from './snapshot.ts';
+
+/** A client acknowledges a list before it applies it. Envoy gathers changes of health for a second. */
+const lagMs = { grpc: 250, envoy: 1_250 } as const;
+
+export interface XdsClientOptions {
+  readonly directClients: DirectClients;
+  readonly traffic: TrafficReporter | undefined;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+export class XdsClient {
+  /** For operators: `billing (gRPC Go at 127.0.0.1:41234)`. */
+  readonly name: string;
+  readonly #options: XdsClientOptions;
+  readonly #client: DirectClient;
+  readonly #variant: number | 'envoy';
+  /** It had an answer before this connection, so it may have any instance, and calls there. */
+  readonly #isReturning: boolean;
+  /** gRPC for Node.js leaves an instance out of its report unless a call there has begun or ended. */
+  readonly #reportsOnlyChanges: boolean;
+
+  /** `request` is its first. A client that reconnects has the last version that it has accepted, and so its id. */
+  constructor({ node, versionInfo }: DiscoveryRequest, peer: string, options: XdsClientOptions) {
+    const { directClients, random } = options;
+    const library = node?.userAgentName || 'unnamed';
+    const program = `${shownName('', library).trim()} at ${peer || 'a Unix socket'}`;
+    const id = /^([0-9a-f]{1,16})\.\d+$/.exec(versionInfo)?.[1] ?? random.bits64().toString(16);
+    const isEnvoy = library === 'envoy';
+    this.name = node?.id ? `${shownName('', node.id).trim()} (${program})` : program;
+    this.#options = options;
+    this.#variant = isEnvoy ? 'envoy' : Number.parseInt(id.slice(-4), 16) % subsetsMax;
+    this.#isReturning = versionInfo !== '';
+    this.#reportsOnlyChanges = /\bNode\b/.test(library);
+    this.#client = directClients.add({ id, name: this.name, lagMs: isEnvoy ? lagMs.envoy : lagMs.grpc });
+  }
+
+  get isEnvoy(): boolean {
+    return this.#variant === 'envoy';
+  }
+
+  /** The version of the response with this nonce. */
+  version(nonce: string): string {
+    return `${this.#client.facts.id}.${nonce}`;
+  }
+
+  hold(service: string): Holding {
+    return this.#options.directClients.hold(this.#client, service, this.#isReturning);
+  }
+
+  /** The endpoints that the client gets now. */
+  offer(holding: Holding, snapshot: Snapshot): Buffer {
+    const { allotments, endpoints, instances } = snapshot.assignment(this.#variant);
+    this.#options.directClients.offer(holding, snapshot.resolution.tier.label, instances);
+    if (!this.isEnvoy || holding.former.size === 0) return endpoints;
+    // Envoy counts the requests of an instance only while it is listed, but uses a draining one if no other is left.
+    if (allotments.length === 0) for (const former of holding.former.values()) former.isUnseen = true;
+    const doubts = this.#client.doubts(this.#options.clock.monotonicMs());
+    const counted = [...holding.former].filter(([key, it]) => !it.isUnseen && doubts.get(key)?.state !== 'unreported');
+    return snapshot.endpoints(
+      allotments,
+      counted.map(([, { instance }]) => instance),
+    );
+  }
+
+  /** Takes a report of one of its streams. Instances that the client was never given do not count. */
+  report(reports: LoadReports, clusters: readonly ClusterStats[]): void {
+    const { clock, traffic } = this.#options;
+    const open = new Map<string, number>();
+    for (const { locality, ...counts } of clusters.flatMap(({ upstreamLocalityStats }) => upstreamLocalityStats)) {
+      const key = locality === undefined ? '' : keyOfLocality(locality);
+      const instance = this.#client.instanceOf(key);
+      if (instance === undefined) continue;
+      open.set(key, (open.get(key) ?? 0) + counts.totalRequestsInProgress);
+      const failed = counts.totalErrorRequests;
+      traffic?.add(instance, { requests: counts.totalSuccessfulRequests + failed, failed });
+    }
+    const unchanged = this.#reportsOnlyChanges ? [...reports.open].filter(([key]) => this.#client.instanceOf(key)) : [];
+    reports.open = new Map([...unchanged, ...open]);
+    reports.lastMs = clock.monotonicMs();
+  }
+
+  /** From now on, drains count on this stream of reports. */
+  attach(reports: LoadReports): void {
+    reports.isPartial = this.#reportsOnlyChanges && this.#isReturning;
+    this.#client.reports.add(reports);
+  }
+
+  detach(reports: LoadReports): void {
+    this.#client.reports.delete(reports);
+  }
+
+  close(): void {
+    this.#options.directClients.remove(this.#client);
+  }
+}

@@ -1,0 +1,179 @@
+// All direct clients of one process, and those of the last process that have not returned yet. This file tells drains
+// which of them may still use an instance that is leaving. DESIGN.md has the rules.
+
+import { cached } from '../../common/runtime/cached.ts';
+import type { Timer } from '../../common/runtime/clock.ts';
+import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
+import type { Instance, InstanceStatus } from '../records/instances/instance.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
+import { reportedKey } from '../records/reports/proxy-reports.ts';
+import type { OpenTraffic } from '../records/reports/reader-record.ts';
+import type { Reporter } from '../records/reports/usage-keys.ts';
+import type { Resolver } from '../resolve/resolver.ts';
+import { type ClientFacts, DirectClient, type Doubt } from './direct-client.ts';
+import { Holding, type InstanceList, listOf } from './holding.ts';
+import { type ClientStore, type SavedClient, SavedClients } from './saved-clients.ts';
+
+/** gRPC pauses between two attempts for about as long as it has been trying, and for at most 144 s. */
+const returnMs = { min: 20_000, max: 150_000 } as const;
+const sweepMs = 10_000;
+/** For each instance and state in the record for drains. */
+const namesMax = 3;
+
+export interface DirectClientsOptions extends TaskEnvironment {
+  readonly resolver: Resolver;
+  readonly reporter: Reporter;
+  readonly values: { readonly dataDir: string };
+  /** From now on, drains must wait for this process. */
+  readonly onFirst: () => void;
+}
+
+interface AbsentClient extends Omit<SavedClient, 'services'> {
+  /** By the label of each service that it has not asked for again: what ends our subscription. */
+  readonly services: Map<string, () => void>;
+}
+
+export class DirectClients {
+  readonly #options: DirectClientsOptions;
+  readonly #clients = new Set<DirectClient>();
+  /** By id. */
+  readonly #absent = new Map<string, AbsentClient>();
+  readonly #timers: Timer[] = [];
+  #saved: SavedClients | undefined;
+  #hasBegun = false;
+  #isClosed = false;
+
+  constructor(options: DirectClientsOptions) {
+    this.#options = options;
+  }
+
+  /** Reads the clients of the last process. Resolves with the key of the record that it has left for drains. */
+  async recall(store: ClientStore): Promise<string | undefined> {
+    const { clock, reporter, resolver, values } = this.#options;
+    if (values.dataDir === '') return undefined;
+    this.#saved = new SavedClients({ ...this.#options, ...store, ...values, ...reporter, clients: () => this.#list() });
+    const saved = await this.#saved.read();
+    if (saved === undefined) return undefined;
+    for (const { services, ...client } of saved.clients) {
+      const followed = services.map((service) => [service, resolver.subscribe({ service }, () => {})] as const);
+      this.#absent.set(client.id, { ...client, services: new Map(followed) });
+    }
+    const giveUp = (): void => {
+      for (const { id, services } of this.#absent.values()) for (const each of services.keys()) this.#strike(id, each);
+    };
+    const awayMs = Math.max(0, clock.wallMs() - saved.savedMs);
+    this.#timers.push(clock.after(Math.min(returnMs.max, returnMs.min + awayMs), giveUp));
+    return saved.readerKey;
+  }
+
+  /** Call this when all roles have started. */
+  start(): void {
+    if (this.#absent.size > 0) this.#begin();
+  }
+
+  add(facts: ClientFacts): DirectClient {
+    const client = new DirectClient(facts);
+    if (this.#isClosed) return client;
+    this.#begin();
+    this.#clients.add(client);
+    return client;
+  }
+
+  /** The client has ended. After `close`, it only looks so. */
+  remove(client: DirectClient): void {
+    if (!this.#isClosed && this.#clients.delete(client)) this.#saved?.changed();
+  }
+
+  /** The client asks for a name of this service. With `hasList`, it may have an older list with any of its instances. */
+  hold(client: DirectClient, service: string, hasList: boolean): Holding {
+    const holding = new Holding(labelOfService(this.#options.resolver.serviceOf(service)));
+    if (hasList) holding.offer(listOf(this.#instancesOf(holding.service)));
+    client.holdings.add(holding);
+    this.#strike(client.facts.id, holding.service);
+    return holding;
+  }
+
+  /** The client is sent this list. An alias may lead to another service than before. */
+  offer(holding: Holding, service: string, list: InstanceList): void {
+    const label = labelOfService(this.#options.resolver.serviceOf(service));
+    if (label !== holding.service && !this.#isClosed) this.#saved?.changed();
+    holding.service = label;
+    if (holding.current !== list) holding.offer(list);
+  }
+
+  /** What the clients may still have at instances that are draining, or no longer registered. */
+  openTraffic(): OpenTraffic[] {
+    const { clock, resolver } = this.#options;
+    const rows = new Map<string, Omit<Doubt, 'calls'> & { calls: number; names: string[] }>();
+    const statuses = new Map<Instance, InstanceStatus | 'gone'>();
+    const statusOf = (instance: Instance) =>
+      cached(statuses, instance, () => resolver.present(instance)?.status ?? 'gone');
+    const note = (name: string, { calls = 1, instance, state }: Doubt): void => {
+      if (statusOf(instance) !== 'draining' && statusOf(instance) !== 'gone') return;
+      const row = cached(rows, `${state} ${reportedKey(instance)}`, () => ({ instance, state, calls: 0, names: [] }));
+      row.calls += state === 'unreported' ? 0 : calls;
+      row.names.push(name);
+    };
+    const nowMs = clock.monotonicMs();
+    for (const client of this.#clients) {
+      for (const doubt of client.doubts(nowMs, (it) => statusOf(it) !== 'gone').values())
+        note(client.facts.name, doubt);
+    }
+    for (const { name, services } of this.#absent.values()) {
+      const instances = [...services.keys()].flatMap((service) => this.#instancesOf(service));
+      for (const instance of instances) note(`${name} (not reconnected)`, { instance, state: 'unconfirmed' });
+    }
+    return Array.from(rows.values(), ({ calls, instance: { datacenter, service, slot }, names, state }) => {
+      const direct = { state, clients: names.length, names: names.slice(0, namesMax) };
+      return { service, slot, datacenter, requests: calls, connections: 0, direct };
+    });
+  }
+
+  /** The clients outlive this process, so drains must go on waiting. */
+  isHandingOver(): boolean {
+    return this.#clients.size + this.#absent.size > 0;
+  }
+
+  /** `left` resolves with the key of the record that stays in the cluster. */
+  async close(left: Promise<string | undefined>): Promise<void> {
+    this.#isClosed = true;
+    for (const timer of this.#timers) timer.cancel();
+    // The streams of the clients end while the process stops.
+    const clients = this.#list();
+    const readerKey = await left;
+    if (this.#hasBegun) await this.#saved?.close({ clients, readerKey });
+  }
+
+  #begin(): void {
+    if (this.#hasBegun) return;
+    this.#hasBegun = true;
+    // Counting also makes the clients forget the instances that they are done with.
+    this.#timers.push(this.#options.clock.every(sweepMs, () => this.openTraffic()));
+    this.#options.onFirst();
+  }
+
+  #strike(id: string, service: string): void {
+    const services = this.#absent.get(id)?.services;
+    services?.get(service)?.();
+    services?.delete(service);
+    if (services?.size === 0) this.#absent.delete(id);
+    if (!this.#isClosed) this.#saved?.changed();
+  }
+
+  #list(): SavedClient[] {
+    const present = Array.from(this.#clients, ({ facts: { id, name }, holdings }) => {
+      return { id, name, services: [...new Set([...holdings].flatMap((it) => (it.isReleased ? [] : it.service)))] };
+    });
+    const absent = Array.from(this.#absent.values(), (it) => ({ ...it, services: [...it.services.keys()] }));
+    return [...present, ...absent].filter(({ services }) => services.length > 0);
+  }
+
+  /** In all datacenters that are in use. */
+  #instancesOf(label: string): Instance[] {
+    const { remotes, status } = this.#options.resolver;
+    const members = [status, ...remotes.values()].flatMap(({ catalog }) => [
+      ...(catalog.service(label)?.whole().members() ?? []),
+    ]);
+    return members.map(({ instance }) => instance);
+  }
+}

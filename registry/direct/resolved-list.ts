@@ -1,0 +1,56 @@
+// The instances of a name with their shares, as the agent's API and `service resolve --watch` give them to programs. Pure.
+
+import { hash } from 'node:crypto';
+import * as v from 'valibot';
+import { formatHostPort } from '../../common/config/host-port.ts';
+import type * as field from '../../common/records/fields.ts';
+import { shownNodeOf } from '../records/nodes/node.ts';
+import { type Allotment, weightOfShare } from '../resolve/allotments.ts';
+
+export const resolvePath = '/v1/rollcall/resolve';
+
+/** A command passes on the fields that a later agent adds. */
+const resolvedInstance = v.looseObject({
+  id: v.string(),
+  node: v.string(),
+  datacenter: v.string(),
+  address: v.string(),
+  port: v.number(),
+  /** `10.0.0.5:8080` or `[fd00::5]:8080`. */
+  hostPort: v.string(),
+  tags: v.array(v.string()),
+  priority: v.number(),
+  share: v.number(),
+  weight: v.number(),
+});
+
+export const resolvedList = v.looseObject({
+  service: v.string(),
+  /** Those with the priority 0. A program that knows no priorities is right if it uses only these. */
+  instances: v.array(resolvedInstance),
+  fallbacks: v.array(resolvedInstance),
+  /** Equal for equal lists, on every host. */
+  hash: v.string(),
+});
+export type ResolvedList = field.Value<typeof resolvedList>;
+
+/** `home`: the name of our datacenter. */
+export function resolvedListOf(service: string, allotments: readonly Allotment[], home: string): ResolvedList {
+  const all = allotments.map(({ instance, priority, share }) => {
+    const { address, datacenter = home, id, meta, port, tags } = instance;
+    const place = {
+      node: shownNodeOf(instance),
+      datacenter,
+      address,
+      port,
+      hostPort: formatHostPort({ host: address, port }),
+    };
+    return { id, ...place, tags, meta, priority, share: Number(share.toPrecision(6)), weight: weightOfShare(share) };
+  });
+  return {
+    service,
+    instances: all.filter(({ priority }) => priority === 0),
+    fallbacks: all.filter(({ priority }) => priority > 0),
+    hash: hash('sha256', JSON.stringify([service, all])).slice(0, 16),
+  };
+}
