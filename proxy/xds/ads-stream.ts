@@ -183,7 +183,7 @@ export class AdsStream implements FeedReader {
   #renew(kind: ResourceKind, subscription: Subscription): boolean {
     const { snapshot } = subscription.source.feed;
     if (snapshot === undefined) return subscription.isAwaited;
-    const bytes = kind === 'endpoints' ? this.#endpoints(subscription, snapshot) : snapshot[kind];
+    const bytes = this.#resource(kind, subscription, snapshot);
     subscription.isAwaited ||= subscription.sent !== bytes && subscription.sent?.equals(bytes) !== true;
     subscription.sent = bytes;
     // Instances that share an address can leave without a change that the client would see.
@@ -193,8 +193,9 @@ export class AdsStream implements FeedReader {
     return subscription.isAwaited;
   }
 
-  #endpoints(subscription: Subscription, snapshot: Snapshot): Buffer {
+  #resource(kind: ResourceKind, subscription: Subscription, snapshot: Snapshot): Buffer {
     const { client, rights } = this.#options;
+    if (kind !== 'endpoints') return kind === 'listener' ? snapshot.listener : client.clusterOf(snapshot);
     const { feed } = subscription.source;
     if (subscription.holding === undefined) rights.use(feed);
     subscription.holding ??= client.hold(feed.query.service);

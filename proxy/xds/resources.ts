@@ -68,14 +68,15 @@ function hashPolicyOf(balance: TrafficSettings['balance']): m.HashPolicy[] {
   return balance === 'source' ? [m.HashPolicy.create({ filterState: { name: 'io.grpc.channel_id' } })] : [];
 }
 
-export function clusterOf(name: string, { balance, maxConnections = unlimitedCalls }: TrafficSettings): Buffer {
+export function clusterOf(name: string, rules: TrafficSettings, detectsOutliers: boolean): Buffer {
+  const { balance, maxConnections = unlimitedCalls } = rules;
   return encode(m.Cluster, {
     name,
     type: m.DiscoveryType.EDS,
     edsClusterConfig: { edsConfig: m.ConfigSource.create({ ads: {} }) },
     lbPolicy: hashPolicyOf(balance).length > 0 ? m.LbPolicy.RING_HASH : m.LbPolicy.ROUND_ROBIN,
     circuitBreakers: { thresholds: [{ maxRequests: { value: maxConnections } }] },
-    outlierDetection,
+    outlierDetection: detectsOutliers ? outlierDetection : undefined,
     lrsServer: m.ConfigSource.create({ self: {} }),
   });
 }

@@ -37,6 +37,8 @@ export class Snapshot {
   readonly resolution: Known;
   readonly listener: Buffer;
   readonly cluster: Buffer;
+  /** The same without outlier detection. */
+  readonly plainCluster: Buffer;
   readonly #name: string;
   readonly #options: SnapshotOptions;
   readonly #assignments = new Map<number | 'envoy', Assignment>();
@@ -54,7 +56,8 @@ export class Snapshot {
     this.#options = options;
     this.resolution = resolution;
     this.listener = listenerOf(name, rules, hasTagRoutes ? availableTags(resolution) : []);
-    this.cluster = clusterOf(name, rules);
+    this.cluster = clusterOf(name, rules, true);
+    this.plainCluster = clusterOf(name, rules, false);
   }
 
   /** `client`: the number of a subset, for a gRPC program. */

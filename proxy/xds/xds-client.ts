@@ -33,6 +33,9 @@ export class XdsClient {
   /** gRPC for Node.js leaves an instance out of its report unless a call there has begun or ended. */
   readonly #reportsOnlyChanges: boolean;
 
+  /** With outlier detection, gRPC for Java 1.86 never ends the calls that are open at an instance when that is removed. */
+  readonly #detectsOutliers: boolean;
+
   /** `request` is its first. A client that reconnects has the last version that it has accepted, and so its id. */
   constructor({ node, versionInfo }: DiscoveryRequest, peer: string, options: XdsClientOptions) {
     const { directClients, random } = options;
@@ -45,6 +48,7 @@ export class XdsClient {
     this.#variant = isEnvoy ? 'envoy' : Number.parseInt(id.slice(-4), 16) % subsetsMax;
     this.#isReturning = versionInfo !== '';
     this.#reportsOnlyChanges = /\bNode\b/.test(library);
+    this.#detectsOutliers = !/\bJava\b/i.test(library);
     this.#client = directClients.add({ id, name: this.name, lagMs: isEnvoy ? lagMs.envoy : lagMs.grpc });
   }
 
@@ -59,6 +63,10 @@ export class XdsClient {
 
   hold(service: string): Holding {
     return this.#options.directClients.hold(this.#client, service, this.#isReturning);
+  }
+
+  clusterOf(snapshot: Snapshot): Buffer {
+    return this.#detectsOutliers ? snapshot.cluster : snapshot.plainCluster;
   }
 
   /** The endpoints that the client gets now. */

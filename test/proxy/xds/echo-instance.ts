@@ -25,6 +25,8 @@ export interface EchoInstance extends EchoAddress {
   /** The calls that it has answered. */
   readonly finished: number;
   readonly connections: number;
+  /** The gRPC status of its answers. */
+  status: number;
   readonly lastHeaders: IncomingHttpHeaders | undefined;
   /** Closes the port and destroys every connection, without a GOAWAY. */
   stop(): Promise<void>;
@@ -49,7 +51,7 @@ export async function startEchoInstance(
     afterDelay(stream, () => {
       open.delete(stream);
       finished++;
-      respond(stream, name);
+      respond(stream, name, instance.status);
     });
   });
   const stop = async (): Promise<void> => {
@@ -62,8 +64,9 @@ export async function startEchoInstance(
   t.teardown(stop);
   await nextEvent(server.listen(port, host), 'listening');
   const bound = (server.address() as AddressInfo).port;
-  return {
+  const instance: EchoInstance = {
     name,
+    status: 0,
     host,
     port: bound,
     address: `${host.includes(':') ? `[${host}]` : host}:${bound}`,
@@ -81,6 +84,7 @@ export async function startEchoInstance(
     },
     stop,
   };
+  return instance;
 }
 
 /** Reads the request, and calls `then` after its delay, unless the call ends before that. */
@@ -100,11 +104,11 @@ function afterDelay(stream: ServerHttp2Stream, then: () => void): void {
   stream.on('error', () => {}).once('close', () => clearTimeout(timer));
 }
 
-function respond(stream: ServerHttp2Stream, name: string): void {
+function respond(stream: ServerHttp2Stream, name: string, status: number): void {
   const message = Buffer.concat([Buffer.alloc(prefixBytes), Buffer.from(name)]);
   message.writeUInt32BE(message.length - prefixBytes, 1);
   stream.respond({ ':status': 200, 'content-type': 'application/grpc' }, { waitForTrailers: true });
-  stream.once('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }));
+  stream.once('wantTrailers', () => stream.sendTrailers({ 'grpc-status': String(status) }));
   stream.end(message);
 }
 

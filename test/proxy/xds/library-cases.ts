@@ -92,6 +92,19 @@ export function declareLibraryCases(language: GrpcLanguage): void {
     t.regex(stdout, /these rules do not reach xDS clients on host-a: slow-start\n/);
   });
 
+  if (language !== 'java') {
+    test(`${language} avoids an instance at which every call fails`, async (t) => {
+      const site = await startXdsSite(t);
+      const [, , broken] = [await site.serve('web', 'a'), await site.serve('web', 'b'), await site.serve('web', 'c')];
+      const client = await site.dial(language, 'web');
+      await reaches(client, ['a', 'b', 'c']);
+
+      broken.status = 13;
+
+      await t.notThrowsAsync(reaches(client, ['a', 'b']));
+    });
+  }
+
   test(`a drain waits for the open call of ${language}, and reports show the client`, async (t) => {
     const site = await startXdsSite(t);
     const old = await site.serve('web', 'old');
