@@ -267,8 +267,8 @@ async function drain(session: Session, instances: readonly Marked[], request: Dr
   if (ofKubernetes !== undefined) session.out.complain(ofKubernetes);
   const unreported = unreportedText(progress);
   if (unreported !== '') {
-    const advice = 'it sends no new ones, so let the instance finish its requests when you stop it';
-    session.out.complain(`Warning: cannot vouch for ${unreported}, which does not report its open requests; ${advice}`);
+    const advice = 'no new ones are sent, so let the instance finish its requests when you stop it';
+    session.out.complain(`Warning: cannot vouch for ${unreported}, whose open requests cannot be counted; ${advice}`);
   }
   const readers = count === 1 ? '1 DNS responder or proxy has' : `${count} DNS responders and proxies have`;
   session.out.write(`drained ${what}: ${readers} confirmed it\n`, {

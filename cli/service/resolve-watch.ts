@@ -46,7 +46,7 @@ export async function watchResolved(session: Session, request: WatchRequest): Pr
   let problem = '';
   for (;;) {
     try {
-      let list = await source.read(applied);
+      let list = await source.read(problem === '' ? applied : undefined);
       if (applied !== undefined && list.hash !== applied) {
         await sleep(clock, Math.max(gatherMs, ranMs + runPeriodMs - clock.monotonicMs()));
         list = await source.read(undefined);

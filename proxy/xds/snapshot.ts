@@ -27,7 +27,7 @@ export interface SnapshotOptions {
 }
 
 /** What one kind of client gets. */
-export interface Assignment {
+export interface Subset {
   readonly allotments: readonly Allotment[];
   readonly instances: InstanceList;
   readonly endpoints: Buffer;
@@ -41,7 +41,7 @@ export class Snapshot {
   readonly plainCluster: Buffer;
   readonly #name: string;
   readonly #options: SnapshotOptions;
-  readonly #assignments = new Map<number | 'envoy', Assignment>();
+  readonly #subsets = new Map<number | 'envoy', Subset>();
 
   constructor(
     name: string,
@@ -61,12 +61,12 @@ export class Snapshot {
   }
 
   /** `client`: the number of a subset, for a gRPC program. */
-  assignment(client: number | 'envoy'): Assignment {
+  subsetFor(client: number | 'envoy'): Subset {
     const { resolver } = this.#options;
     const isEnvoy = client === 'envoy';
     const count = isEnvoy ? instancesMax.envoy : instancesMax.grpc;
     const isWhole = this.resolution.ranked.reduce((sum, { passing }) => sum + passing, 0) <= count;
-    return cached(this.#assignments, isWhole && !isEnvoy ? 0 : client, (variant) => {
+    return cached(this.#subsets, isWhole && !isEnvoy ? 0 : client, (variant) => {
       const subset = { client: clientMark(`${resolver.node} ${variant}`), count };
       const isUsable = (instance: Instance): boolean => this.#addressesOf(instance).length > 0;
       const allotments = directAllotments(resolver, this.resolution, { isUsable, subset });

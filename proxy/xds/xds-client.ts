@@ -71,7 +71,7 @@ export class XdsClient {
 
   /** The endpoints that the client gets now. */
   offer(holding: Holding, snapshot: Snapshot): Buffer {
-    const { allotments, endpoints, instances } = snapshot.assignment(this.#variant);
+    const { allotments, endpoints, instances } = snapshot.subsetFor(this.#variant);
     this.#options.directClients.offer(holding, snapshot.resolution.tier.label, instances);
     if (!this.isEnvoy || holding.former.size === 0) return endpoints;
     // Envoy counts the requests of an instance only while it is listed, but uses a draining one if no other is left.

@@ -78,7 +78,7 @@ test('a host that registers and resolves runs no library that it does not need, 
     .map((source) => relative(root, join(program, source)));
   t.true(sources.includes('bin/host.ts'));
   // An import of re2js would bring its ES module, which coverage does not show.
-  const unwanted = /^(server\/|sync\/|cli\/verbs\/|node_modules\/re2js\/build\/index\.js)/;
+  const unwanted = /^(server\/|sync\/|proxy\/xds\/|cli\/verbs\/|node_modules\/re2js\/build\/index\.js)/;
   t.deepEqual(
     sources.filter((source) => unwanted.test(source)),
     [],

@@ -64,7 +64,7 @@ test('a client that rejects its endpoints is named by doctor and by a drain, unt
   t.deepEqual(slotsOf(await stream.accept()), ['b', 'c', 'd']);
   t.regex(
     (await site.must('service drain web a')).stderr,
-    /cannot vouch for billing .* does not report its open requests/,
+    /cannot vouch for billing .* open requests cannot be counted/,
   );
   await eventually('no finding', async () => !(await site.run('doctor')).stdout.includes('xDS client'));
 });
