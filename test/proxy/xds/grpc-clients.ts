@@ -65,6 +65,8 @@ export interface GrpcClientOptions {
   readonly bootstrapPath?: string;
   /** Further variables, such as those that turn on the library's log. */
   readonly env?: Readonly<Record<string, string>>;
+  /** The words before the program, such as those that enter a network namespace. */
+  readonly prefix?: readonly string[];
 }
 
 /** The reason for `testUnless`. The Node.js client is never missing. */
@@ -76,10 +78,10 @@ export function missingGrpcClient(language: GrpcLanguage): string | undefined {
 export async function startGrpcClient(
   t: Scope,
   language: GrpcLanguage,
-  { target, bootstrapPath, env = {} }: GrpcClientOptions,
+  { target, bootstrapPath, env = {}, prefix = [] }: GrpcClientOptions,
 ): Promise<GrpcClient> {
   const variables = bootstrapPath === undefined ? env : { ...env, GRPC_XDS_BOOTSTRAP: bootstrapPath };
-  const running = spawnProgram(t, [...(await commandOf(language)), target], variables, [], 'pipe');
+  const running = spawnProgram(t, [...prefix, ...(await commandOf(language)), target], variables, [], 'pipe');
   const start = runStarter(running, language);
   await running.waitFor('{"ready":true}\n');
   const counts = ({ instances, errors }: ReportLine): CallReport => ({ instances, errors });
