@@ -1,6 +1,6 @@
 // Runs the `console` blocks of a page in one bash, and compares what the commands print with what
 // the page shows. `$ ` begins a command and `> ` continues it; `…` in the output stands for any text.
-// A block whose first line is a comment with a path is saved as that file.
+// A block whose first line is a comment with a path is saved as that file. `#!` may come before it.
 // A command whose output is shown runs on a terminal, because Rollcall has other words for a pipe.
 
 import { spawn } from 'node:child_process';
@@ -21,11 +21,13 @@ interface Step {
 }
 
 export function stepsOf(page: string): Step[] {
-  return [...page.matchAll(/^```(console|yaml|nft|hcl|ini)\n([\s\S]*?)^```/gm)].flatMap(([, kind, block]) => {
-    if (kind === 'console') return commandsOf(block!);
-    const path = /^# (\S+)\n/.exec(block!)?.[1];
-    return path === undefined ? [] : { command: `printf %s ${shellWord(block!)} > ${path}`, output: '' };
-  });
+  return [...page.matchAll(/^```(console|yaml|nft|hcl|ini|nginx|bash)\n([\s\S]*?)^```/gm)].flatMap(
+    ([, kind, block]) => {
+      if (kind === 'console') return commandsOf(block!);
+      const path = /^(?:#!.*\n)?# (\S+)\n/.exec(block!)?.[1];
+      return path === undefined ? [] : { command: `printf %s ${shellWord(block!)} > ${path}`, output: '' };
+    },
+  );
 }
 
 function commandsOf(block: string): Step[] {
