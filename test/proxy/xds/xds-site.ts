@@ -77,7 +77,11 @@ export async function startXdsSite(t: Scope, flags: readonly string[] = []) {
 }
 
 /** Resolves when a round of calls reaches exactly these instances, and none fails. */
-export async function reaches(client: GrpcClient, names: readonly string[], header?: [string, string]): Promise<void> {
+export async function reaches(
+  client: Pick<GrpcClient, 'call'>,
+  names: readonly string[],
+  header?: [string, string],
+): Promise<void> {
   let report: CallReport | undefined;
   await eventually(
     () => `calls reach only ${names}: ${JSON.stringify(report)}`,
