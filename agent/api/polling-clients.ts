@@ -1,14 +1,18 @@
 // The direct clients that ask the agent's API again and again: Traefik, and `service resolve --watch`. They have no
 // connection that lasts, so a client that stays away for too long counts as gone.
 
+import { hash } from 'node:crypto';
+import type { Context } from 'koa';
 import { cached } from '../../common/runtime/cached.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import { FairShare, type Holder } from '../../common/runtime/limits/fair-share.ts';
+import { FairShare } from '../../common/runtime/limits/fair-share.ts';
+import { shortText } from '../../common/runtime/limits/holder-names.ts';
 import type { ClientFacts, DirectClient } from '../../registry/direct/direct-client.ts';
 import type { DirectClients } from '../../registry/direct/direct-clients.ts';
 import { type Holding, listOf } from '../../registry/direct/holding.ts';
 import type { Allotment } from '../../registry/resolve/allotments.ts';
 import { Refusal } from '../refusal.ts';
+import { clientOf } from '../requests/request-holder.ts';
 
 const clientsMax = 500;
 
@@ -95,14 +99,19 @@ export class PollingClients {
     this.#options = options;
   }
 
-  /** Throws a Refusal if a new one would be too many. */
-  of(facts: ClientFacts, holder: Holder): PollingClient {
-    return cached(this.#clients, facts.id, () => {
-      const release = this.limit.take(holder);
+  /**
+   * The client of a request. `label` tells programs apart that ask for one `subject` from one address. Throws a Refusal
+   * if a new one would be too many.
+   */
+  of(context: Context, { label, subject }: Readonly<Record<'label' | 'subject', string>>): PollingClient {
+    const address = context.req.socket.remoteAddress ?? 'a Unix socket';
+    const id = hash('sha256', JSON.stringify([address, label, subject])).slice(0, 16);
+    return cached(this.#clients, id, () => {
+      const release = this.limit.take(clientOf(context));
       if (release === undefined)
         throw new Refusal(429, `${clientsMax} programs already follow services through this agent`);
-      return new PollingClient(facts, this.#options, () => {
-        this.#clients.delete(facts.id);
+      return new PollingClient({ id, name: `${shortText(label)} at ${address}` }, this.#options, () => {
+        this.#clients.delete(id);
         release();
       });
     });

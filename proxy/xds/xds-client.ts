@@ -2,7 +2,7 @@
 // the connection ties them to its subscriptions. What differs between the libraries is decided here.
 
 import type { Clock } from '../../common/runtime/clock.ts';
-import { shownName } from '../../common/runtime/limits/holder-names.ts';
+import { shortText } from '../../common/runtime/limits/holder-names.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import type { DirectClient, LoadReports } from '../../registry/direct/direct-client.ts';
 import type { DirectClients } from '../../registry/direct/direct-clients.ts';
@@ -40,10 +40,10 @@ export class XdsClient {
   constructor({ node, versionInfo }: DiscoveryRequest, peer: string, options: XdsClientOptions) {
     const { directClients, random } = options;
     const library = node?.userAgentName || 'unnamed';
-    const program = `${shownName('', library).trim()} at ${peer || 'a Unix socket'}`;
+    const program = `${shortText(library)} at ${peer || 'a Unix socket'}`;
     const id = /^([0-9a-f]{1,16})\.\d+$/.exec(versionInfo)?.[1] ?? random.bits64().toString(16);
     const isEnvoy = library === 'envoy';
-    this.name = node?.id ? `${shownName('', node.id).trim()} (${program})` : program;
+    this.name = node?.id ? `${shortText(node.id)} (${program})` : program;
     this.#options = options;
     this.#variant = isEnvoy ? 'envoy' : Number.parseInt(id.slice(-4), 16) % subsetsMax;
     this.#isReturning = versionInfo !== '';

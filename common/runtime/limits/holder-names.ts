@@ -9,7 +9,12 @@ const digestChars = 4;
 
 /** `service web`. Empty if the text is, and then it is not shown. */
 export function shownName(kind: string, text: string | undefined): string {
-  return text ? `${kind} ${text.slice(0, shownCharsMax).replace(/[^ -~]/g, '?')}` : '';
+  return text ? `${kind} ${shortText(text)}` : '';
+}
+
+/** The beginning of a client's text, in printable ASCII. */
+export function shortText(text: string): string {
+  return text.slice(0, shownCharsMax).replace(/[^ -~]/g, '?');
 }
 
 /** `token #3fa1`. Empty if the text is. */
