@@ -9,14 +9,14 @@ import * as m from './generated/messages.ts';
 import { streamsMax, XdsServer, type XdsServerOptions } from './xds-server.ts';
 
 const bothWays = { requestStream: true, responseStream: true, httpPaths: [] };
-const discover: Method = {
+export const discover: Method = {
   ...bothWays,
   name: 'discover',
   path: '/envoy.service.discovery.v3.AggregatedDiscoveryService/StreamAggregatedResources',
   request: m.DiscoveryRequest,
   response: m.DiscoveryResponse,
 };
-const reportLoad: Method = {
+export const reportLoad: Method = {
   ...bothWays,
   name: 'reportLoad',
   path: '/envoy.service.load_stats.v3.LoadReportingService/StreamLoadStats',

@@ -22,15 +22,20 @@ import {
   rollcall,
   rollcallVersion,
   root,
+  type Tool,
   tools,
   versionOf,
 } from './products.ts';
 import { describeProfiles, profiledRollcall } from './profile.ts';
-import { plotFile, publication } from './publication.ts';
+import { plotFile, publication, suitePublication } from './publication.ts';
 import { Report } from './report.ts';
 import type { Run, Suite } from './suite.ts';
 import { suites } from './suites.ts';
 
+const plan = planOf(process.argv.slice(2), suites);
+if (plan !== 'help' && 'chosen' in plan) {
+  for (const { missing, prepare } of plan.chosen) if (prepare && missing?.() === undefined) await prepare();
+}
 await enterOwnNetwork();
 
 /** Above this load average, something else is running and affects the figures. */
@@ -42,8 +47,8 @@ const quietLoadMax = 0.5;
 const otherWorkPercentMax = 20;
 
 /** What the figures depend on. */
-function conditions(): string[] {
-  const versions = tools.flatMap((tool) => {
+function conditions(used: readonly Tool[] = tools): string[] {
+  const versions = used.flatMap((tool) => {
     const version = versionOf(tool);
     return version === undefined ? [] : `${tool} ${version}`;
   });
@@ -70,12 +75,22 @@ const reports = new Map<string, Report>();
 /** The most that other processes took during a run, in percent of one core. */
 let busiestPercent = 0;
 
-function publish({ rounds, quick }: Plan): void {
+/** Whether the run fills the main table. Otherwise, it has only suites with tables of their own. */
+const hasHeadlines = ({ chosen }: Plan): boolean => chosen.some(({ tables }) => tables === undefined);
+
+function publish(plan: Plan): void {
   const file = join(root, 'docs', 'reference', 'performance.md');
-  const measured = headlines.map((headline) => ({ headline, report: reports.get(headline.suite)! }));
+  const { chosen, rounds, quick } = plan;
   const method =
     `${rounds === 1 ? 'One round' : `Medians of ${rounds} rounds`}${quick ? ' of `--quick`, too short for figures' : ''}. ` +
     `Other processes took at most ${busiestPercent.toFixed(0)} % of a core.`;
+  for (const suite of chosen.filter(({ tables }) => tables)) {
+    const own = [...conditions(suite.tools), method];
+    writeFileSync(file, suitePublication(readFileSync(file, 'utf8'), own, suite, reports.get(suite.name)!));
+    console.log(`\nwrote the tables of ${suite.name} in ${file}`);
+  }
+  if (!hasHeadlines(plan)) return;
+  const measured = headlines.map((headline) => ({ headline, report: reports.get(headline.suite)! }));
   const { page, plot } = publication(readFileSync(file, 'utf8'), [...conditions(), method], measured);
   writeFileSync(file, page);
   writeFileSync(join(root, 'docs', 'reference', plotFile), plot);
@@ -167,8 +182,15 @@ function within(ms: number, work: Promise<void>): Promise<void> {
   return Promise.race([work, late]).finally(() => clearTimeout(timer));
 }
 
+function missingToPublish(plan: Plan): string | undefined {
+  const reasons = [
+    hasHeadlines(plan) ? missingOf(...tools) : undefined,
+    ...plan.chosen.map(({ missing }) => missing?.()),
+  ];
+  return reasons.find((reason) => reason !== undefined);
+}
+
 async function main(): Promise<void> {
-  const plan = planOf(process.argv.slice(2), suites);
   if (plan === 'help') {
     console.log(usage(suites));
     return;
@@ -178,7 +200,7 @@ async function main(): Promise<void> {
     process.exitCode = 1;
     return;
   }
-  const lacking = plan.publish ? missingOf(...tools) : missingOf('h2load');
+  const lacking = plan.publish ? missingToPublish(plan) : missingOf('h2load');
   if (lacking !== undefined) {
     console.error(`${lacking} (docs/reference/performance.md says where to get each tool)`);
     process.exitCode = 1;

@@ -2,6 +2,7 @@
 // rows. The row names are those that the suites record; a full run reports goals without a row.
 
 import { headlines } from './headlines.ts';
+import { callerCounts, lines as xdsLines } from './xds/tables.ts';
 
 export type Goal =
   /** Refers to the ratio to the peer. */
@@ -103,6 +104,11 @@ export const goals: Readonly<Record<string, Goals>> = {
     'share of the slow instance, as a multiple': { kind: 'within', figure: 1.2 },
     'largest error of a share, in points': { kind: 'within', figure: 1 },
     'requests that fail while the split changes': { kind: 'within', figure: 0 },
+  },
+  xds: {
+    ...Object.fromEntries(callerCounts.map((count) => [xdsLines.multiple(count), { kind: 'within', figure: 1.05 }])),
+    [xdsLines.splitP99]: { kind: 'within', figure: 100 },
+    [xdsLines.resident]: { kind: 'within', figure: 30 },
   },
   acls: { 'with ACLs, as a multiple': { kind: 'within', figure: 1.1 } },
   intentions: {

@@ -68,11 +68,18 @@ test('a joined fleet has a phase for each rate, and ends with the rotation', (t)
   });
 });
 
+test('a suite with tables is published with the others, or alone', (t) => {
+  const all = [...suites, suite('dns'), suite('own', { onlyWhenNamed: true, tables: [] })];
+  t.like(planOf(['--publish'], all), { chosen: all.slice(-2) });
+  t.like(planOf(['--publish', '--only', 'own'], all), { chosen: all.slice(-1) });
+});
+
 test('a wrong command line is refused with the reason', (t) => {
   for (const [args, wrong] of [
     [['--only', 'first,third'], '--only: no suite is called third'],
     [['--changes', '100,'], '--changes:  is not a whole number from 1 to 20000'],
     [['--until', 'rotate'], '--until rotate needs --joined'],
+    [['--publish', '--only', 'first'], '--publish with --only: first has no tables of its own'],
     [['--rounds', '0'], '--rounds: 0 is not a whole number from 1 to 100'],
     [['--minutes', '1.5'], '--minutes: 1.5 is not a whole number from 1 to 120'],
   ] as const)

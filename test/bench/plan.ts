@@ -45,7 +45,8 @@ export function usage(suites: readonly Suite[]): string {
   --profile       Rollcall alone, one round: where its processor time goes
   --profile-dir DIR
                   the same, and keeps the profiles in DIR
-  --publish       the suites of docs/reference/performance.md; writes its figures and its plot`;
+  --publish       the suites of docs/reference/performance.md; writes its figures and its plot;
+                  with --only, just the tables of: ${names(suites.filter(({ tables }) => tables))}`;
 }
 
 /** Returns `help`, or what is wrong with the command line. */
@@ -75,9 +76,9 @@ export function planOf(args: string[], suites: readonly Suite[]): Plan | 'help' 
       jsonFile: values.json,
     };
     if (fleet.until === 'rotate' && !fleet.isJoined) throw new Error('--until rotate needs --joined');
-    if (publish && (profile || values.only !== undefined)) throw new Error('--publish excludes --only and --profile');
-    const only = publish ? headlines.map(({ suite }) => suite).join() : values.only;
-    return { chosen: choose(only, suites), rounds, minutes, hosts, quick, profile, publish, on, profileDir, fleet };
+    if (publish && profile) throw new Error('--publish excludes --profile');
+    const chosen = publish ? chooseToPublish(values.only, suites) : choose(values.only, suites);
+    return { chosen, rounds, minutes, hosts, quick, profile, publish, on, profileDir, fleet };
   } catch (error) {
     return { wrong: (error as Error).message };
   }
@@ -90,6 +91,15 @@ function choose(only: string | undefined, suites: readonly Suite[]): Suite[] {
   const unknown = names.filter((name) => !suites.some((suite) => suite.name === name));
   if (unknown.length > 0) throw new Error(`--only: no suite is called ${unknown.join(', ')}`);
   return suites.filter(({ name }) => names.includes(name));
+}
+
+function chooseToPublish(only: string | undefined, suites: readonly Suite[]): Suite[] {
+  if (only === undefined)
+    return suites.filter(({ name, tables }) => tables || headlines.some(({ suite }) => suite === name));
+  const chosen = choose(only, suites);
+  const other = chosen.find(({ tables }) => tables === undefined);
+  if (other !== undefined) throw new Error(`--publish with --only: ${other.name} has no tables of its own`);
+  return chosen;
 }
 
 function oneOf<const T extends string>(option: string, text: string | undefined, allowed: readonly T[]): T | undefined {

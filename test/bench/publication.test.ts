@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { root } from './products.ts';
-import { type Measured, publication } from './publication.ts';
+import { type Measured, publication, suitePublication } from './publication.ts';
 import { Report } from './report.ts';
 import { costOf, units } from './suite.ts';
 
@@ -37,4 +37,13 @@ test('publishing replaces the figures and keeps the prose', (t) => {
   t.is(publication(first, ['second'], measured).page, first.replace('- first\n', '- second\n'));
   t.true(first.startsWith(before.slice(0, 200)) && first.endsWith(before.slice(-200)));
   t.throws(() => publication('no marks', [], measured));
+});
+
+test('publishing one suite replaces only its own tables', (t) => {
+  const tables = [{ heading: ['work', 'result'], rows: [['waiting', 'delay'] as const] }];
+  const page = suitePublication(before, ['alone'], { name: 'xds', tables }, report);
+  const [start, end] = [page.indexOf('| work | result |'), page.lastIndexOf('<!-- end of figures -->')];
+  t.is(page.slice(start, end), '| work | result |\n|---|---|\n| waiting | 1 ms |\n\n- alone\n\n');
+  t.true(before.startsWith(page.slice(0, start)) && before.endsWith(page.slice(end)));
+  t.throws(() => suitePublication(before, [], { name: 'unmarked', tables }, report));
 });

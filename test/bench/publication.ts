@@ -1,11 +1,12 @@
 // Turns the samples of one run into the figures of docs/reference/performance.md: the text between two marks
-// of the page, and its plot. The rest of the page is prose, which stays. Pure.
+// of the page, and its plot. A suite with tables of its own has its own marks. The rest
+// of the page is prose, which stays. Pure.
 
 import type { Headline } from './headlines.ts';
 import { type Bar, ratioPlot } from './ratio-plot.ts';
 import type { Line, Report } from './report.ts';
 import { median } from './statistics.ts';
-import { costOf } from './suite.ts';
+import { costOf, type Suite } from './suite.ts';
 
 export const plotFile = 'performance.svg';
 const marks = ['<!-- figures: written by npm run bench:publish -->', '<!-- end of figures -->'] as const;
@@ -21,20 +22,43 @@ export function publication(
   conditions: readonly string[],
   measured: readonly Measured[],
 ): { readonly page: string; readonly plot: string } {
-  const [start, end] = marks.map((mark) => page.indexOf(mark)) as [number, number];
-  if (start < 0 || end < start) throw new Error(`the page needs the lines ${marks.join(' and ')}`);
   const figures = [
-    marks[0],
     `![Rollcall's ratio to its peer in each row of the table below](${plotFile})`,
     table(['work', 'Rollcall', 'peer', 'ratio', 'limit'], measured.map(resultRow)),
     'Processor time of the server for each request, all threads and members together:',
     table(['work', 'Rollcall', 'peer', 'limit'], measured.flatMap(costRow)),
-    conditions.map((condition) => `- ${condition}`).join('\n'),
+    list(conditions),
   ];
-  return {
-    page: `${page.slice(0, start)}${figures.join('\n\n')}\n\n${page.slice(end)}`,
-    plot: ratioPlot(measured.map(barOf)),
-  };
+  return { page: replaced(page, marks, figures), plot: ratioPlot(measured.map(barOf)) };
+}
+
+/** The page with new figures in the suite's own tables. Throws if the page has no marks for them. */
+export function suitePublication(
+  page: string,
+  conditions: readonly string[],
+  { name, tables = [] }: Pick<Suite, 'name' | 'tables'>,
+  report: Report,
+): string {
+  const start = `<!-- figures: written by npm run bench:publish -- --only ${name} -->`;
+  const cellOf = (title: string): string => figure(report.line(title)!, 'rollcall');
+  const filled = tables.map(({ heading, rows }) =>
+    table(
+      heading,
+      rows.map(([text, ...titles]) => [text, ...titles.map(cellOf)]),
+    ),
+  );
+  return replaced(page, [start, marks[1]], [...filled, list(conditions)]);
+}
+
+function replaced(page: string, [first, last]: readonly [string, string], paragraphs: readonly string[]): string {
+  const start = page.indexOf(first);
+  const end = page.indexOf(last, start);
+  if (start < 0 || end < 0) throw new Error(`the page needs the lines ${first} and ${last}`);
+  return `${page.slice(0, start)}${[first, ...paragraphs].join('\n\n')}\n\n${page.slice(end)}`;
+}
+
+function list(items: readonly string[]): string {
+  return items.map((item) => `- ${item}`).join('\n');
 }
 
 /** Rollcall's figure divided by the peer's, for each round: the two ran one after the other. */

@@ -2,7 +2,7 @@
 // samples of named lines. bench.ts decides which products run, and in which order.
 
 import type { Cleanup } from './cleanup.ts';
-import type { Product } from './products.ts';
+import type { Product, Tool } from './products.ts';
 
 /** The unit, and the number of decimal places. */
 export interface Unit {
@@ -77,6 +77,12 @@ export function recordRate(run: Run, title: string, result: { perSecond: number;
   run.record(costOf(title), units.microseconds, result.microseconds);
 }
 
+export interface PublishedTable {
+  readonly heading: readonly string[];
+  /** The text of the first cell, and then the title of the line whose figure each further cell shows. */
+  readonly rows: readonly (readonly [string, ...string[]])[];
+}
+
 export interface Suite {
   readonly name: string;
   readonly title: string;
@@ -93,6 +99,12 @@ export interface Suite {
   readonly limit?: Product;
   /** The reason if the suite cannot be run here. */
   readonly missing?: () => string | undefined;
+  /** Builds or downloads what the suite needs, while the benchmark still has the machine's network. */
+  readonly prepare?: () => Promise<unknown>;
+  /** Its own section of docs/reference/performance.md, which `--publish` can write without the other suites. */
+  readonly tables?: readonly PublishedTable[];
+  /** The programs whose versions stand below those tables. */
+  readonly tools?: readonly Tool[];
   /** The suite takes so long that it only runs if `--only` names it. */
   readonly onlyWhenNamed?: true;
   /** It lasts `minutes`; `limitMs` applies to everything before and after that. */

@@ -31,6 +31,7 @@ import { usage } from './suites/usage.ts';
 import { virtual } from './suites/virtual.ts';
 import { virtualPath } from './suites/virtual-path.ts';
 import { watch } from './suites/watch.ts';
+import { xds } from './suites/xds.ts';
 
 export const suites: readonly Suite[] = [
   single,
@@ -51,6 +52,7 @@ export const suites: readonly Suite[] = [
   virtualPath,
   virtual,
   rules,
+  xds,
   dns,
   sites,
   kubernetes,

@@ -137,6 +137,7 @@ func check(err error) {
 func followCommands(target string) {
 	channel, err := grpc.NewClient(target,
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithAuthority(os.Getenv("CLIENT_AUTHORITY")),
 		grpc.WithDefaultCallOptions(grpc.ForceCodec(textCodec{})))
 	check(err)
 	printLine(map[string]bool{"ready": true})
