@@ -39,8 +39,8 @@ export const staticEntries = 61;
 /** Default of SETTINGS_HEADER_TABLE_SIZE (RFC 9113 section 6.5.2). */
 export const tableBytesDefault = 4096;
 
-/** Smallest possible size of an entry (RFC 7541 section 4.1). */
-const entryBytesMin = 32;
+/** Most connections have only a few entries, and a server may have thousands of connections. */
+const slotsMin = 16;
 
 /**
  * First in, first out, with a size limit. Entry 1 is the newest. Example: after adding `a: 1` and
@@ -58,15 +58,12 @@ export class DynamicTable {
   count = 0;
   bytes = 0;
   bytesMax: number;
-  /** A ring whose length is a power of two; it can hold as many entries as fit into `bytesMax`. */
-  #ring: (HeaderField | undefined)[];
-  #mask: number;
+  /** A ring whose length is a power of two; it doubles when it is full, so `bytesMax` bounds it. */
+  #ring = new Array<HeaderField | undefined>(slotsMin).fill(undefined);
+  #mask = slotsMin - 1;
 
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax;
-    const slots = 2 ** Math.ceil(Math.log2(Math.max(1, Math.floor(bytesMax / entryBytesMin))));
-    this.#ring = new Array<HeaderField | undefined>(slots).fill(undefined);
-    this.#mask = slots - 1;
   }
 
   get(index: number): HeaderField | undefined {
@@ -82,6 +79,7 @@ export class DynamicTable {
     this.generation++;
     this.#evictTo(this.bytesMax - field.size);
     if (field.size > this.bytesMax) return;
+    if (this.count === this.#ring.length) this.#grow();
     this.inserted++;
     this.#ring[(this.inserted - 1) & this.#mask] = field;
     this.count++;
@@ -93,6 +91,14 @@ export class DynamicTable {
     this.generation++;
     this.bytesMax = bytesMax;
     this.#evictTo(bytesMax);
+  }
+
+  #grow(): void {
+    const ring = new Array<HeaderField | undefined>(this.#ring.length * 2).fill(undefined);
+    const mask = ring.length - 1;
+    for (let at = this.inserted - this.count; at < this.inserted; at++) ring[at & mask] = this.#ring[at & this.#mask];
+    this.#ring = ring;
+    this.#mask = mask;
   }
 
   #evictTo(bytes: number): void {

@@ -360,6 +360,17 @@ test('a dynamic table drops its oldest entries, all of them for a field larger t
   t.is(table.get(1)?.name, 'd');
 });
 
+test('a dynamic table keeps its order when small entries replace large ones', (t) => {
+  const table = new DynamicTable(4_096);
+  for (let count = 0; count < 21; count++) table.add(makeField('large', 'x'.repeat(1_000)));
+  const values = Array.from({ length: 100 }, (_, index) => String(index));
+  for (const value of values) table.add(makeField('a', value));
+  t.deepEqual(
+    values.map((_, index) => table.get(values.length - index)?.value),
+    values,
+  );
+});
+
 test('the static table has the entries that RFC 7541 appendix A numbers', (t) => {
   const expected: [number, string, string][] = [
     [1, ':authority', ''],
