@@ -107,7 +107,7 @@ export class AdsStream implements FeedReader {
       for (const [name, subscription] of [...this.#states.values()].flatMap(({ names }) => [...names])) {
         const before = subscription.source;
         subscription.source = this.#open(name);
-        before.close();
+        before.close(this);
       }
     }
     this.update();
@@ -141,7 +141,7 @@ export class AdsStream implements FeedReader {
     for (const [name, { holding, rejection, source }] of names) {
       if (wanted.has(name)) continue;
       names.delete(name);
-      source.close();
+      source.close(this);
       subscriptions.remove(rights.holder);
       holding?.release(clock.monotonicMs());
       if (rejection !== undefined) onComplaint();

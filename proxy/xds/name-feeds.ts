@@ -79,7 +79,7 @@ export class NameFeeds {
   readonly limit = new FairShare({ name: 'xDS names', max: namesMax });
   readonly #options: FeedOptions;
   /** By the permissions and the name. */
-  readonly #feeds = new Map<string, { readonly feed: NameFeed; readonly release: () => void }>();
+  readonly #feeds = new Map<string, OpenFeed>();
   readonly #due = new Set<FeedReader>();
 
   constructor(options: FeedOptions) {
@@ -89,23 +89,25 @@ export class NameFeeds {
   /** Follows a name for a reader, until `close` is called. Throws an ApiError if there are too many names. */
   open(name: string, reader: FeedReader, { holder, limits }: { holder: Holder; limits: Rules | undefined }): OpenFeed {
     const key = `${limits?.digest ?? ''} ${name}`;
-    const { feed, release } = cached(this.#feeds, key, () => {
+    const shared = cached(this.#feeds, key, () => {
       const release = this.limit.take(holder);
       if (release === undefined)
         throw new ApiError(Status.RESOURCE_EXHAUSTED, `this host follows ${namesMax} names already`);
-      return { release, feed: new NameFeed(name, limits, { ...this.#options, onChange: (it) => this.#tell(it) }) };
+      const feed = new NameFeed(name, limits, { ...this.#options, onChange: (it) => this.#tell(it) });
+      const close = (leaving: FeedReader): void => {
+        const left = feed.readers.get(leaving)! - 1;
+        if (left > 0) feed.readers.set(leaving, left);
+        else feed.readers.delete(leaving);
+        if (feed.readers.size > 0) return;
+        this.#feeds.delete(key);
+        feed.close();
+        release();
+      };
+      return { feed, close };
     });
-    feed.readers.set(reader, (feed.readers.get(reader) ?? 0) + 1);
-    const close = (): void => {
-      const left = feed.readers.get(reader)! - 1;
-      if (left > 0) feed.readers.set(reader, left);
-      else feed.readers.delete(reader);
-      if (feed.readers.size > 0) return;
-      this.#feeds.delete(key);
-      feed.close();
-      release();
-    };
-    return { feed, close };
+    const { readers } = shared.feed;
+    readers.set(reader, (readers.get(reader) ?? 0) + 1);
+    return shared;
   }
 
   /** Something has changed that any answer may depend on. */
@@ -126,7 +128,9 @@ export class NameFeeds {
   }
 }
 
+/** All readers of a feed share one, because a host may have 50,000 subscriptions. */
 export interface OpenFeed {
   readonly feed: NameFeed;
-  close(): void;
+  /** Undoes one `open` of this reader. */
+  close(reader: FeedReader): void;
 }

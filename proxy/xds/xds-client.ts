@@ -96,8 +96,12 @@ export class XdsClient {
       const failed = counts.totalErrorRequests;
       traffic?.add(instance, { requests: counts.totalSuccessfulRequests + failed, failed });
     }
-    const unchanged = this.#reportsOnlyChanges ? [...reports.open].filter(([key]) => this.#client.instanceOf(key)) : [];
-    reports.open = new Map([...unchanged, ...open]);
+    // A new map for each report would live for a second, and so fill the old generation with garbage.
+    for (const key of reports.open.keys()) {
+      const stays = open.has(key) || (this.#reportsOnlyChanges && this.#client.instanceOf(key) !== undefined);
+      if (!stays) reports.open.delete(key);
+    }
+    for (const [key, calls] of open) reports.open.set(key, calls);
     reports.lastMs = clock.monotonicMs();
   }
 
