@@ -20,7 +20,7 @@ import { callerCounts, lines, type Way } from './tables.ts';
 
 const turns = 16;
 /** By the number of callers. */
-const callsOfTurn = { 1: 2_000, 16: 5_000 } as const;
+const callsOfTurn = { 1: 1_000, 16: 3_000 } as const;
 const warmUpCalls = 20_000;
 
 interface Path {
