@@ -19,7 +19,10 @@ export const xds: Suite = {
   limitMs: 300_000,
   tables: xdsTables,
   tools: ['haproxy'],
-  missing: () => missingOf('haproxy') ?? missingGrpcClient('go'),
+  missing: () =>
+    missingOf('haproxy') ??
+    missingGrpcClient('go') ??
+    ('WebSocket' in globalThis ? undefined : 'the live heap needs Node.js 22'),
   prepare: () => commandOf('go'),
   async run(run: Run): Promise<void> {
     for (const measure of [measureCalls, measureSplit, measureMemory]) {
