@@ -131,7 +131,12 @@ export class HostRegistry {
       isKeeper: () => this.#keeper.isKeeper,
       onCounts,
     });
-    const direct = new DirectClients({ ...rest, resolver: this.resolver, onFirst: () => this.answer({}) });
+    const direct = new DirectClients({
+      ...rest,
+      resolver: this.resolver,
+      onFirst: () => this.answer({}),
+      onProblems: (problems) => this.status.problems.set('direct clients', problems),
+    });
     this.directClients = direct;
     this.status = new StatusReport({ ...named, home: this.home, datacenters: this.datacenters, direct });
     this.#reporter = values.reportUsage

@@ -69,6 +69,7 @@ async function resolvedFor(asked: AskedName, parts: Parts, waitKey: string): Pro
     return list;
   };
   const list = answer();
+  if (context.query.leave !== undefined) client?.end();
   if (list.hash !== known) return list;
   const isKnown = (): boolean => {
     const resolution = callerOf(context).access.isRefused ? undefined : asked.look();

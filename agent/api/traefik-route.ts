@@ -1,7 +1,7 @@
 // The route for Traefik's HTTP provider: services with weighted servers, in the format of its dynamic configuration.
 
 import type { Context } from 'koa';
-import { toRead } from '../../access/acl/rights.ts';
+import { toRead, toReadAny } from '../../access/acl/rights.ts';
 import { reads } from '../../access/acl/route-needs.ts';
 import { registeredNames } from '../../access/acl/sight.ts';
 import { formatHostPort } from '../../common/config/host-port.ts';
@@ -73,6 +73,8 @@ async function deliveriesForTraefik(context: Context, parts: TraefikParts): Prom
 
 async function visibleServices(context: Context, registry: RegistryReader): Promise<string[]> {
   const catalog = await registry.current();
+  // A forgotten token must not empty Traefik's configuration.
+  callerOf(context).permit(toReadAny('service'), toReadAny('node'));
   const { may } = callerOf(context).view();
   const labels = Array.from(catalog.services(), ({ name }) => labelOfService(name));
   return labels.filter((label) => registeredNames(catalog, label).some((name) => may(toRead('service', name)))).sort();

@@ -79,7 +79,7 @@ import { siteFindings } from './site-findings.ts';
 import { shareFindings, spaceFindings } from './space-findings.ts';
 import { syncFindings } from './sync-findings.ts';
 import { memberTaskFindings, taskFindings } from './task-findings.ts';
-import { trafficFindings, xdsFindings } from './traffic-findings.ts';
+import { directClientFindings, trafficFindings } from './traffic-findings.ts';
 import { backupFindings, type MemberReport, memberCertificateFindings, releaseFindings } from './upkeep-findings.ts';
 import { virtualFindings } from './virtual-findings.ts';
 
@@ -298,7 +298,7 @@ async function registryFindings(
       ...trafficFindings(health.troubles),
       ...agentClockFindings(all, clock.wallMs()),
       ...agentFindings(nodes),
-      ...xdsFindings([...nodes, ...readers]),
+      ...directClientFindings([...nodes, ...readers]),
       ...limitFindings([...nodes, ...readers]),
       ...taskFindings(
         [...nodes, ...readers, ...syncs.map(({ node, status }) => ({ ...status, name: node }))],

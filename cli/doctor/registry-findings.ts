@@ -6,7 +6,7 @@ import type { Instance } from '../../registry/records/instances/instance.ts';
 import { keeperRecord } from '../../registry/records/keeper/keeper-keys.ts';
 import { scriptWords, type Wording } from '../../registry/records/names/wording.ts';
 import { deniedServices, type Node } from '../../registry/records/nodes/node.ts';
-import { parseLimitProblem, parseTaskProblem, xdsProblemStart } from '../../registry/records/nodes/problem-list.ts';
+import { clientProblemStart, parseLimitProblem, parseTaskProblem } from '../../registry/records/nodes/problem-list.ts';
 import { type PortProbes, refusalAdvice, refusalText } from '../explain/port-probes.ts';
 import type { UnreadableInstance } from '../reads/registry-read.ts';
 import { placeOf } from '../service/place.ts';
@@ -55,7 +55,7 @@ export function agentFindings(nodes: readonly Node[]): Finding[] {
   const found = nodes.flatMap(({ name, problems = [] }) =>
     problems
       .filter((text) => parseTaskProblem(text) === undefined && parseLimitProblem(text) === undefined)
-      .filter((text) => !text.startsWith(xdsProblemStart))
+      .filter((text) => !text.startsWith(clientProblemStart))
       .map((text) => {
         const advice = adviceForWarning(text);
         return (advice ? warning : problem)('agents', `${name}: ${text}`, advice ?? adviceFor(text, name));

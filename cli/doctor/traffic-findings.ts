@@ -1,6 +1,6 @@
 // What proxies see and checks do not: instances whose requests fail. Pure.
 
-import { xdsProblemStart } from '../../registry/records/nodes/problem-list.ts';
+import { clientProblemStart } from '../../registry/records/nodes/problem-list.ts';
 import type { Trouble } from '../../registry/usage/troubles.ts';
 import { troubleAdvice, troubledName, troubleText } from '../reads/trouble-text.ts';
 import { type Finding, ok, problem, shortened, warning } from './finding.ts';
@@ -19,14 +19,14 @@ export function trafficFindings(troubles: readonly Trouble[]): Finding[] {
   );
 }
 
-/** A client that rejects a resource keeps the old one, so it misses drains and splits. */
-export function xdsFindings(processes: readonly ProcessProblems[]): Finding[] {
-  const advice = 'correct the settings of that client, or upgrade its library: see docs/reference/xds.md';
+/** A direct client that rejects or ignores a list keeps the old one, so it misses drains and splits. */
+export function directClientFindings(processes: readonly ProcessProblems[]): Finding[] {
+  const advice = 'see the log of that client, and correct or restart it; until then, it misses splits and drains';
   return shortened(
     processes.flatMap(({ name, problems = [] }) =>
       problems
-        .filter((text) => text.startsWith(xdsProblemStart))
-        .map((text) => problem('xds', `${name}: ${text}`, advice)),
+        .filter((text) => text.startsWith(clientProblemStart))
+        .map((text) => problem('clients', `${name}: ${text}`, advice)),
     ),
   );
 }

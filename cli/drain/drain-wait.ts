@@ -115,7 +115,7 @@ export function openText({ open }: DrainProgress, ...kinds: readonly OpenKind[])
       const count = { requests: requests - waiting, waiting, unsure, connections }[kind];
       const what = direct?.state === 'settling' ? 'the last requests' : `${count} ${words[kind][count === 1 ? 0 : 1]}`;
       const whose = direct === undefined ? `through ${reader}` : `from ${directClientsText(traffic)}`;
-      return count === 0 ? [] : `${what} at ${service}/${slot} ${whose}`;
+      return count === 0 ? [] : `${what} at ${service}/${direct?.id || slot} ${whose}`;
     }),
   );
   return listed(texts);

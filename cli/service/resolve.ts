@@ -36,6 +36,7 @@ export const serviceResolve = defineVerb({
     if (values.watch) {
       const command = afterDashes ?? [];
       if (afterDashes?.length === 0) throw usageError('no command after --');
+      if (afterDashes === undefined && args.length > 1) throw usageError('write -- before the command');
       const service = serviceNameOf(args.slice(0, args.length - command.length), 'service resolve');
       const name = nameOfQuery({ service, ...values });
       return watchResolved(session, { name, datacenter, command, agent: agentFor(session, given) });

@@ -64,19 +64,28 @@ export interface LimitedRun {
   readonly input: string;
   readonly timeoutMs: number;
   readonly clock: Clock;
+  /** Ends the command like the timeout. */
+  readonly signal?: AbortSignal;
 }
 
 /** A command that takes too long gets SIGTERM, and then SIGKILL. */
 export async function runWithin(
   command: readonly string[],
-  { clock, env, input, timeoutMs }: LimitedRun,
-): Promise<CommandEnd> {
+  run: LimitedRun,
+): Promise<CommandEnd & { hasStarted: boolean }> {
+  const { clock, env, input, signal, timeoutMs } = run;
   const running = startCommand(command, env, input);
-  let timer = clock.after(timeoutMs, () => {
+  const stop = (): void => {
     running.signal('SIGTERM');
+    timer.cancel();
     timer = clock.after(killAfterMs, () => running.signal('SIGKILL'));
-  });
-  return running.ended.finally(() => timer.cancel());
+  };
+  let timer = clock.after(timeoutMs, stop);
+  signal?.addEventListener('abort', stop);
+  const end = await running.ended;
+  timer.cancel();
+  signal?.removeEventListener('abort', stop);
+  return { ...end, hasStarted: running.pid !== undefined };
 }
 
 function notStarted(program: string, error: NodeJS.ErrnoException): string {

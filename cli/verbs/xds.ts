@@ -25,6 +25,7 @@ export const xdsBootstrap: Verb = {
     async run({ args, values, session }) {
       if (args.length > 0) throw usageError('xds bootstrap takes no argument; one file serves for all services');
       const { host, path, port } = values.xdsListen;
+      if (path === undefined && port === 0) throw usageError('--xds-listen: give the port at which the host listens');
       const token = readTokenFile('--token-file', values.tokenFile);
       const isEverywhere = ['', '0.0.0.0', '::'].includes(host);
       const server = {

@@ -8,7 +8,7 @@ import type { Outbound } from '../../common/wire/api/call.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { directNameCharsMax } from '../../registry/direct/direct-name.ts';
 import type { Holding } from '../../registry/direct/holding.ts';
-import { xdsProblemStart } from '../../registry/records/nodes/problem-list.ts';
+import { clientProblemStart } from '../../registry/records/nodes/problem-list.ts';
 import type { DiscoveryRequest, DiscoveryResponse } from './generated/messages.ts';
 import type { FeedReader, NameFeeds, OpenFeed } from './name-feeds.ts';
 import { type ResourceKind, resourceTypes } from './resources.ts';
@@ -72,9 +72,11 @@ export class AdsStream implements FeedReader {
     for (const [kind, { names }] of this.#states) {
       const [name, { rejection }] = [...names].find(([, it]) => it.rejection !== undefined) ?? ['', {}];
       if (rejection !== undefined)
-        return `${xdsProblemStart}${client} rejects the ${kind} of ${name}, and keeps what it had: ${rejection}`;
+        return `${clientProblemStart}${client} rejects the ${kind} of ${name}, and keeps what it had: ${rejection}`;
     }
-    return this.#unserved && `${xdsProblemStart}${client} asks for ${this.#unserved}, which this host does not serve`;
+    return (
+      this.#unserved && `${clientProblemStart}${client} asks for ${this.#unserved}, which this host does not serve`
+    );
   }
 
   /** Throws an ApiError if the stream must end. */

@@ -6,6 +6,7 @@ import type { Timer } from '../../common/runtime/clock.ts';
 import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { Instance, InstanceStatus } from '../records/instances/instance.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
+import { clientProblemStart } from '../records/nodes/problem-list.ts';
 import { reportedKey } from '../records/reports/proxy-reports.ts';
 import type { OpenTraffic } from '../records/reports/reader-record.ts';
 import type { Reporter } from '../records/reports/usage-keys.ts';
@@ -17,7 +18,9 @@ import { type ClientStore, type SavedClient, SavedClients } from './saved-client
 /** gRPC pauses between two attempts for about as long as it has been trying, and for at most 144 s. */
 const returnMs = { min: 20_000, max: 150_000 } as const;
 const sweepMs = 10_000;
-/** For each instance and state in the record for drains. */
+/** A client that keeps an old list for this long is reported to operators. */
+const lagMsMax = 25_000;
+/** For each instance and state in the record for drains, and among the problems. */
 const namesMax = 3;
 
 export interface DirectClientsOptions extends TaskEnvironment {
@@ -26,6 +29,7 @@ export interface DirectClientsOptions extends TaskEnvironment {
   readonly values: { readonly dataDir: string };
   /** From now on, drains must wait for this process. */
   readonly onFirst: () => void;
+  readonly onProblems: (problems: readonly string[]) => void;
 }
 
 interface AbsentClient extends Omit<SavedClient, 'services'> {
@@ -123,8 +127,8 @@ export class DirectClients {
       const instances = [...services.keys()].flatMap((service) => this.#instancesOf(service));
       for (const instance of instances) note(`${name} (not reconnected)`, { instance, state: 'unconfirmed' });
     }
-    return Array.from(rows.values(), ({ calls, instance: { datacenter, service, slot }, names, state }) => {
-      const direct = { state, clients: names.length, names: names.slice(0, namesMax) };
+    return Array.from(rows.values(), ({ calls, instance: { datacenter, id, service, slot }, names, state }) => {
+      const direct = { id, state, clients: names.length, names: names.slice(0, namesMax) };
       return { service, slot, datacenter, requests: calls, connections: 0, direct };
     });
   }
@@ -147,9 +151,20 @@ export class DirectClients {
   #begin(): void {
     if (this.#hasBegun) return;
     this.#hasBegun = true;
-    // Counting also makes the clients forget the instances that they are done with.
-    this.#timers.push(this.#options.clock.every(sweepMs, () => this.openTraffic()));
+    this.#timers.push(this.#options.clock.every(sweepMs, () => this.#sweep()));
     this.#options.onFirst();
+  }
+
+  #sweep(): void {
+    // Counting also makes the clients forget the instances that they are done with.
+    this.openTraffic();
+    const nowMs = this.#options.clock.monotonicMs();
+    const problems = [...this.#clients].flatMap(({ facts, holdings }) =>
+      [...holdings]
+        .filter((holding) => holding.lagMs(nowMs) >= lagMsMax)
+        .map(({ service }) => `${clientProblemStart}${facts.name} has not accepted the last changes of ${service}`),
+    );
+    this.#options.onProblems(problems.slice(0, namesMax));
   }
 
   #strike(id: string, service: string): void {

@@ -18,6 +18,8 @@ export interface FormerInstance {
   readonly instance: Instance;
   /** When the client accepted a list without it, on the monotonic clock. */
   acceptedMs?: number;
+  /** When it was first noticed that the client has not. */
+  laggingSinceMs?: number;
   /** The client's load reports no longer cover it. */
   isUnseen?: boolean;
 }
@@ -46,6 +48,13 @@ export class Holding {
   /** The client uses the list that was sent last. */
   accept(nowMs: number): void {
     for (const former of this.former.values()) former.acceptedMs ??= nowMs;
+  }
+
+  /** For how long the client has been known to keep an instance that its list has lost. Call this now and then. */
+  lagMs(nowMs: number): number {
+    const kept = [...this.former.values()].filter(({ acceptedMs }) => acceptedMs === undefined);
+    for (const former of kept) former.laggingSinceMs ??= nowMs;
+    return kept.reduce((longest, { laggingSinceMs }) => Math.max(longest, nowMs - laggingSinceMs!), 0);
   }
 
   release(nowMs: number): void {

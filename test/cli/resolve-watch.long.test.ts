@@ -66,13 +66,32 @@ test('a watch retries a command that fails, and a drain waits for its success', 
   await gets(both);
   writeFileSync(broken, '');
 
-  t.regex((await site.run('service drain web canary --timeout 2s')).stderr, /not confirmed by service resolve \d+ on /);
+  t.regex((await site.run('service drain web canary --timeout 2s')).stderr, /not confirmed by service resolve -- sh #/);
   await says('Warning: sh: exit status 1; trying again');
+  await eventually('doctor', async () =>
+    /-- sh .* has not accepted the last changes of web/.test((await site.run('doctor')).stdout),
+  );
   rmSync(broken);
-  t.regex((await site.must('service drain web canary')).stderr, /cannot vouch for service resolve \d+ on /);
+  t.regex((await site.must('service drain web canary')).stderr, /cannot vouch for service resolve -- sh #/);
   await gets('127.0.0.1:1=1');
   await eventually('the caller', async () => / watch /.test((await site.run('service callers web')).stdout));
   await running.end('SIGTERM');
+  t.notRegex((await site.must('service drain web a')).stderr, /service resolve/);
+});
+
+test('a watch that is ended ends its command and delays no drain, and one with a wrong command fails', async (t) => {
+  const site = await siteWithWeb(t);
+  const start = (name: string, ...command: string[]) =>
+    spawnRollcall(t, ['service', 'resolve', name, '--watch', ...command], { CONSUL_HTTP_ADDR: site.api });
+  const busy = start('web', '--', 'sh', '-c', 'trap "echo ended; exit" TERM; echo begun; while sleep 0.1; do :; done');
+  const [looking, mistyped, missing] = [start('web'), start('wbe'), start('web', '--', './nothing')];
+  await Promise.all([busy.waitFor('begun'), looking.waitFor('127.0.0.1:1 900000\n'), mistyped.waitFor('\n')]);
+
+  t.like(await busy.end('SIGTERM'), { code: 0 });
+
+  t.is(busy.stdout, 'begun\nended\n');
+  t.like(await missing.ended, { code: 1 });
+  t.regex(mistyped.stderr, /wbe has no available instance/);
   t.notRegex((await site.must('service drain web a')).stderr, /service resolve/);
 });
 
@@ -105,6 +124,7 @@ test('the routes for direct clients refuse a token that may not read the service
 
   for (const path of ['resolve/db', 'resolve/absent', 'traefik?service=web,db'])
     t.is((await get(path, 'shop')).status, 403, path);
+  t.is((await get('traefik', '')).status, 403);
   t.like(await (await get('resolve/canary.web', 'shop')).json(), { instances: [{ id: 'canary', share: 1 }] });
   const { http } = (await (await get('traefik', 'shop')).json()) as { http: { services: object } };
   t.deepEqual(Object.keys(http.services), ['web']);

@@ -15,7 +15,14 @@ import { clockText } from './time-text.ts';
 const nameCharsMax = 64;
 /** The services that the name of a group of hosts has. */
 export const groupServicesMax = 3;
-const ways: Readonly<Record<CallerRow['how'], string>> = { dns: 'DNS', api: 'API', proxy: 'proxy' };
+const ways: Readonly<Record<CallerRow['how'], string>> = {
+  dns: 'DNS',
+  api: 'API',
+  proxy: 'proxy',
+  xds: 'xDS',
+  traefik: 'Traefik',
+  watch: 'watch',
+};
 
 /** `1 host`, `1,200 hosts` */
 export function counted(count: number, noun: string): string {

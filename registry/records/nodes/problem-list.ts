@@ -9,6 +9,7 @@ import { type Changes, toldTo } from '../../../common/runtime/wait.ts';
 export type ProblemSubject =
   | 'clock'
   | 'containers'
+  | 'direct clients'
   | 'disk'
   | 'files'
   | 'intentions'
@@ -77,8 +78,8 @@ export function parseLimitProblem(text: string): LimitProblem | undefined {
   return { limit: limit!, percent: Number(percent), holder: holder === '' ? undefined : holder };
 }
 
-/** Begins each problem that is about a client of the xDS port. */
-export const xdsProblemStart = 'the xDS client ';
+/** Begins each problem that is about a direct client. */
+export const clientProblemStart = 'the client ';
 
 const problemsMax = 10;
 

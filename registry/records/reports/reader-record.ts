@@ -36,11 +36,11 @@ const openTraffic = v.object({
   /** Those of `connections` whose clients may be waiting too. Absent like `waiting`. */
   unsure: field.optionalNumber,
   /**
-   * Set if this is about direct clients; `names` has the first few. A client that must be waited for counts as a
-   * request, so older commands wait for it too.
+   * Set if this is about direct clients. `id` is that of the instance, and `names` has the first few clients.
+   * A client that must be waited for counts as a request, so older commands wait for it too.
    */
   direct: field.optional(
-    v.object({ state: v.picklist(directStates), clients: integer, names: field.list(field.text) }),
+    v.object({ id: field.text, state: v.picklist(directStates), clients: integer, names: field.list(field.text) }),
   ),
 });
 /** `datacenter` is set only for an instance in another datacenter, and never stored. */

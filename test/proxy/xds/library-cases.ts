@@ -65,7 +65,7 @@ export function declareLibraryCases(language: GrpcLanguage): void {
     await reaches(await site.dial(language, 'v1.2.web:50051'), ['spare']);
     await first.stop();
     await reaches(early, ['spare']);
-    t.notRegex((await site.run('doctor')).stdout, /xDS/);
+    t.notRegex((await site.run('doctor')).stdout, /the client /);
   });
 
   test(`${language} obeys a tag header and sticks by a header, and ignores least`, async (t) => {

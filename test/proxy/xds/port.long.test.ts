@@ -57,7 +57,7 @@ test('a client that rejects its endpoints is named by doctor and by a drain, unt
   t.regex((await drain).stderr, /not confirmed by billing \(raw at 127\.0\.0\.1:\d+\) through host on host-a/);
   const { stdout } = await eventually('the finding', async () => {
     const doctor = await site.run('doctor');
-    return doctor.stdout.includes('xDS client') && doctor;
+    return doctor.stdout.includes('the client ') && doctor;
   });
   t.regex(stdout, /billing .* rejects the endpoints of web, and keeps what it had: no \\u001b\[31mthanks/);
   await site.put('web', 'd', { port: 4 });
@@ -66,7 +66,7 @@ test('a client that rejects its endpoints is named by doctor and by a drain, unt
     (await site.must('service drain web a')).stderr,
     /cannot vouch for billing .* open requests cannot be counted/,
   );
-  await eventually('no finding', async () => !(await site.run('doctor')).stdout.includes('xDS client'));
+  await eventually('no finding', async () => !(await site.run('doctor')).stdout.includes('the client '));
 });
 
 for (const signal of ['SIGTERM', 'SIGKILL'] as const) {

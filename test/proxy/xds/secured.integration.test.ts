@@ -41,5 +41,5 @@ test('an enforced intention holds between machines whose programs call directly,
   allowed.slowCall({ delayMs: 600_000 });
   await allowed.call(1);
   const drain = await world.attempt('service drain db db-1 --timeout=10s');
-  t.regex(drain.stderr, /still in progress: .*1 request at db\/\S+ from gRPC Node .* through host on app/);
+  t.regex(drain.stderr, /still in progress: .*1 request at db\/db-1 from gRPC Node .* through host on app/);
 });
