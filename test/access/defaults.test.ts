@@ -69,6 +69,12 @@ test('every dependency is locked by its hash, and no further one has an install 
   // These only check or speed up what they install.
   t.deepEqual(
     entries.filter(([, { hasInstallScript }]) => hasInstallScript).map(([path]) => path.replace('node_modules/', '')),
-    ['@grpc/proto-loader/node_modules/protobufjs', 'esbuild', 'etcd3/node_modules/protobufjs', 'koffi'],
+    [
+      '@grpc/grpc-js-xds/node_modules/protobufjs',
+      '@grpc/proto-loader/node_modules/protobufjs',
+      'esbuild',
+      'etcd3/node_modules/protobufjs',
+      'koffi',
+    ],
   );
 });
