@@ -22,6 +22,8 @@ const listeners: Readonly<Record<string, string>> = {
   'proxy --http-listen': 'services',
   'proxy --route': 'services',
   'proxy --routes-file': 'services',
+  'proxy --xds-listen': 'services',
+  'host --xds-listen': 'services',
   'host --http-addr': 'routes',
   'host --https-addr': 'routes',
   'host --dns-listen': 'services',

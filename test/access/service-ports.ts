@@ -15,6 +15,7 @@ import { decodeMessage } from '../dns/harness/decode-message.ts';
 import type { CertificateFiles } from '../harness/certificates.ts';
 import { eventually } from '../harness/eventually.ts';
 import { nextEvent } from '../harness/next-event.ts';
+import { rawClient, slotsOf } from '../proxy/xds/raw-client.ts';
 import type { SecuredCluster } from './secured-cluster.ts';
 import { portOf, startRole } from './start-role.ts';
 
@@ -49,7 +50,12 @@ export async function startServicePorts(t: ExecutionContext, cluster: SecuredClu
   const mutual = [...tls, '--client-cert-auth', `--trusted-ca-file=${cluster.members.cert}`];
   const upstream = [`--endpoints=http://${cluster.server}`, '--user=root:root'];
   const http = ['--listen-addr=127.0.0.1:0', '--http-listen=127.0.0.1:0', '--http-allow-host=localhost'];
-  const plainProxy = await startRole(t, proxy, [...upstream, ...http, '--route=127.0.0.1:0=web']);
+  const plainProxy = await startRole(t, proxy, [
+    ...upstream,
+    ...http,
+    '--route=127.0.0.1:0=web',
+    '--xds-listen=127.0.0.1:0',
+  ]);
   const secureProxy = await startRole(t, proxy, [...upstream, ...http, '--http-tls', ...mutual]);
   const responder = await startRole(t, dns, [
     ...[...upstream, ...mutual, '--listen=127.0.0.1:0', '--tls-listen=127.0.0.1:0'],
@@ -81,6 +87,11 @@ export async function startServicePorts(t: ExecutionContext, cluster: SecuredClu
     {
       name: 'proxy, `--route`: a connection to the service',
       request: (client) => get(portOf(plainProxy, 'route'), '/', client),
+      secured: undefined,
+    },
+    {
+      name: 'proxy, `--xds-listen`: the endpoints of a service',
+      request: async () => slotsOf(await rawClient(t, portOf(plainProxy, 'xds')).subscribe(['web']).next()).length > 0,
       secured: undefined,
     },
     ...[web, 'example.com'].flatMap((name): ServicePort[] => {

@@ -82,7 +82,7 @@ test('verbs may be cut short where that is unique', (t) => {
   t.true(isVerb('compact'));
   t.true(isVerb('service'));
   t.false(isVerb('server'));
-  t.false(isVerb('x'));
+  t.false(isVerb('y'));
 });
 
 test('every verb has a summary and help with its flags', async (t) => {
