@@ -53,8 +53,13 @@ async function resolvedFor(asked: AskedName, parts: Parts, waitKey: string): Pro
   const [label, known, { waitMs }] = [first(context.query.client), first(context.query.hash), readQuery(context.query)];
   const listOf = (delivery: Delivery): ResolvedList =>
     resolvedListOf(resolver.serviceOf(query.service), delivery.allotments, resolver.home.datacenter);
+  const asker = label ? { label, subject: `${name} ${query.datacenter}` } : undefined;
+  const earlier = asker && clients.known(context, asker);
+  const isLeaving = context.query.leave !== undefined;
+  if (isLeaving) earlier?.end();
+  else earlier?.expectWithin(watchPauseMs);
   await asked.prepare();
-  const client = label ? clients.of(context, { label, subject: `${name} ${query.datacenter}` }) : undefined;
+  const client = asker && !isLeaving ? clients.of(context, asker) : undefined;
   const answer = (): ResolvedList => {
     client?.expectWithin(watchPauseMs);
     if (known !== undefined && known === client?.hash) client.accept();
@@ -69,7 +74,6 @@ async function resolvedFor(asked: AskedName, parts: Parts, waitKey: string): Pro
     return list;
   };
   const list = answer();
-  if (context.query.leave !== undefined) client?.end();
   if (list.hash !== known) return list;
   const isKnown = (): boolean => {
     const resolution = callerOf(context).access.isRefused ? undefined : asked.look();

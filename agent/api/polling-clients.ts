@@ -1,5 +1,5 @@
 // The direct clients that ask the agent's API again and again: Traefik, and `service resolve --watch`. They have no
-// connection that lasts, so a client that stays away for too long counts as gone.
+// connection that lasts, so a client that stays away counts as silent, and later as gone.
 
 import { hash } from 'node:crypto';
 import type { Context } from 'koa';
@@ -15,6 +15,8 @@ import { Refusal } from '../refusal.ts';
 import { clientOf } from '../requests/request-holder.ts';
 
 const clientsMax = 500;
+/** A silent client may be paused, or poll rarely. */
+const silentMsMax = 900_000;
 
 /** What a client gets for one name. */
 export interface Delivery {
@@ -22,6 +24,9 @@ export interface Delivery {
   readonly service: string;
   readonly allotments: readonly Allotment[];
 }
+
+/** `label` tells programs apart that ask for one `subject` from one address. */
+type Asker = Readonly<Record<'label' | 'subject', string>>;
 
 interface PollingOptions {
   readonly directClients: DirectClients;
@@ -69,10 +74,16 @@ export class PollingClient {
     for (const { holding } of this.#names.values()) holding.accept(this.#options.clock.monotonicMs());
   }
 
-  /** It counts as gone unless it asks again within this time. */
+  /** It counts as silent unless it asks again within this time. */
   expectWithin(ms: number): void {
+    const { clock } = this.#options;
     this.#expiry?.cancel();
-    if (!this.#isClosed) this.#expiry = this.#options.clock.after(ms, () => this.end());
+    if (this.#isClosed) return;
+    this.#client.isSilent = false;
+    this.#expiry = clock.after(ms, () => {
+      this.#client.isSilent = true;
+      this.#expiry = clock.after(silentMsMax, () => this.end());
+    });
   }
 
   /** The agent stops, and the client stays known to the next one. */
@@ -89,6 +100,12 @@ export class PollingClient {
   }
 }
 
+function factsOf(context: Context, { label, subject }: Asker): ClientFacts {
+  const address = context.req.socket.remoteAddress ?? 'a Unix socket';
+  const id = hash('sha256', JSON.stringify([address, label, subject])).slice(0, 16);
+  return { id, name: `${shortText(label)} at ${address}` };
+}
+
 export class PollingClients {
   readonly limit = new FairShare({ name: 'polling clients', max: clientsMax });
   readonly #options: PollingOptions;
@@ -99,19 +116,20 @@ export class PollingClients {
     this.#options = options;
   }
 
-  /**
-   * The client of a request. `label` tells programs apart that ask for one `subject` from one address. Throws a Refusal
-   * if a new one would be too many.
-   */
-  of(context: Context, { label, subject }: Readonly<Record<'label' | 'subject', string>>): PollingClient {
-    const address = context.req.socket.remoteAddress ?? 'a Unix socket';
-    const id = hash('sha256', JSON.stringify([address, label, subject])).slice(0, 16);
-    return cached(this.#clients, id, () => {
+  /** The client of a request, if it has been sent a list. It still has that list if its request is refused. */
+  known(context: Context, asker: Asker): PollingClient | undefined {
+    return this.#clients.get(factsOf(context, asker).id);
+  }
+
+  /** The client of a request that is allowed. Throws a Refusal if a new one would be too many. */
+  of(context: Context, asker: Asker): PollingClient {
+    const facts = factsOf(context, asker);
+    return cached(this.#clients, facts.id, () => {
       const release = this.limit.take(clientOf(context));
       if (release === undefined)
         throw new Refusal(429, `${clientsMax} programs already follow services through this agent`);
-      return new PollingClient({ id, name: `${shortText(label)} at ${address}` }, this.#options, () => {
-        this.#clients.delete(id);
+      return new PollingClient(facts, this.#options, () => {
+        this.#clients.delete(facts.id);
         release();
       });
     });

@@ -18,9 +18,9 @@ import { callerOf } from '../requests/caller.ts';
 import { refusalFor } from '../requests/other-datacenters.ts';
 import { first } from '../requests/read-query.ts';
 import { AskedName } from './asked-name.ts';
-import type { Delivery, PollingClients } from './polling-clients.ts';
+import type { Delivery, PollingClient, PollingClients } from './polling-clients.ts';
 
-/** Traefik counts as gone when it has missed three polls, within these bounds. */
+/** Traefik counts as silent when it has missed three polls, within these bounds. */
 const traefikPauseMs = { min: 20_000, max: 600_000 } as const;
 const traefikNamesMax = 1_000;
 
@@ -40,22 +40,18 @@ export function addTraefikRoute(router: Routes, parts: TraefikParts): void {
 async function deliveriesForTraefik(context: Context, parts: TraefikParts): Promise<Delivery[]> {
   const { clients, clock, registry } = parts;
   const named = [context.query.service ?? []].flat().flatMap((text) => text.split(','));
+  // Traefik has the name of Go's library. A person who looks with curl must not delay drains.
+  const isTraefik = /^(?:Go-http-client|Traefik)/i.test(context.get('user-agent'));
+  const label = first(context.query.client) || (isTraefik ? 'Traefik' : undefined);
+  const asker = label === undefined ? undefined : { label, subject: named.join() };
+  const earlier = asker && clients.known(context, asker);
+  if (earlier !== undefined) notePoll(earlier, clock);
   const names = new Set(named.length > 0 ? named : await visibleServices(context, registry));
   if (names.size > traefikNamesMax) throw new Refusal(400, `name at most ${traefikNamesMax} services in ?service=`);
   const asked = [...names].map((name) => new AskedName(context, name, registry));
   await Promise.all(asked.map((each) => each.prepare()));
-  // Traefik has the name of Go's library. A person who looks with curl must not delay drains.
-  const isTraefik = /^(?:Go-http-client|Traefik)/i.test(context.get('user-agent'));
-  const label = first(context.query.client) || (isTraefik ? 'Traefik' : undefined);
-  const client = label === undefined ? undefined : clients.of(context, { label, subject: named.join() });
-  if (client !== undefined) {
-    const nowMs = clock.monotonicMs();
-    client.expectWithin(
-      Math.min(traefikPauseMs.max, Math.max(traefikPauseMs.min, 3 * (nowMs - (client.askedMs ?? nowMs)))),
-    );
-    client.askedMs = nowMs;
-    client.accept();
-  }
+  const client = asker && clients.of(context, asker);
+  if (client !== undefined && client !== earlier) notePoll(client, clock);
   const deliveries = asked.map((each) => {
     const resolution = each.look();
     if (client !== undefined && named.length > 0) each.count('traefik', resolution);
@@ -69,6 +65,14 @@ async function deliveriesForTraefik(context: Context, parts: TraefikParts): Prom
   const best = deliveries.map((it) => ({ ...it, allotments: it.allotments.filter(({ priority }) => priority === 0) }));
   client?.offer(best);
   return best;
+}
+
+function notePoll(client: PollingClient, clock: Clock): void {
+  const nowMs = clock.monotonicMs();
+  const intervalMs = nowMs - (client.askedMs ?? nowMs);
+  client.expectWithin(Math.min(traefikPauseMs.max, Math.max(traefikPauseMs.min, 3 * intervalMs)));
+  client.askedMs = nowMs;
+  client.accept();
 }
 
 async function visibleServices(context: Context, registry: RegistryReader): Promise<string[]> {

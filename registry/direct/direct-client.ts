@@ -44,6 +44,8 @@ export class DirectClient {
   readonly facts: ClientFacts;
   readonly holdings = new Set<Holding>();
   readonly reports = new Set<LoadReports>();
+  /** It has missed its polls, and nobody knows whether it has ended. Drains warn of it, and do not wait for it. */
+  isSilent = false;
 
   constructor(facts: ClientFacts) {
     this.facts = facts;
@@ -70,14 +72,15 @@ export class DirectClient {
       }
       if (holding.isReleased && holding.former.size === 0) this.holdings.delete(holding);
     }
+    const state = this.isSilent ? 'unreported' : 'unconfirmed';
     for (const { current } of this.holdings) {
-      for (const [key, instance] of current) doubts.set(key, { instance, state: 'unconfirmed' });
+      for (const [key, instance] of current) doubts.set(key, { instance, state });
     }
     return doubts;
   }
 
   #doubtAbout(key: string, { acceptedMs, instance, isUnseen }: FormerInstance, nowMs: number): Doubt | undefined {
-    if (acceptedMs === undefined) return { instance, state: 'unconfirmed' };
+    if (acceptedMs === undefined) return { instance, state: this.isSilent ? 'unreported' : 'unconfirmed' };
     const reports = [...this.reports];
     const calls = reports.reduce((sum, { open }) => sum + (open.get(key) ?? 0), 0);
     if (calls > 0) return { instance, state: 'calling', calls };

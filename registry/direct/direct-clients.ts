@@ -120,8 +120,8 @@ export class DirectClients {
     };
     const nowMs = clock.monotonicMs();
     for (const client of this.#clients) {
-      for (const doubt of client.doubts(nowMs, (it) => statusOf(it) !== 'gone').values())
-        note(client.facts.name, doubt);
+      const name = client.facts.name + (client.isSilent ? ' (stopped asking)' : '');
+      for (const doubt of client.doubts(nowMs, (it) => statusOf(it) !== 'gone').values()) note(name, doubt);
     }
     for (const { name, services } of this.#absent.values()) {
       const instances = [...services.keys()].flatMap((service) => this.#instancesOf(service));
@@ -159,9 +159,9 @@ export class DirectClients {
     // Counting also makes the clients forget the instances that they are done with.
     this.openTraffic();
     const nowMs = this.#options.clock.monotonicMs();
-    const problems = [...this.#clients].flatMap(({ facts, holdings }) =>
+    const problems = [...this.#clients].flatMap(({ facts, holdings, isSilent }) =>
       [...holdings]
-        .filter((holding) => holding.lagMs(nowMs) >= lagMsMax)
+        .filter((holding) => !isSilent && holding.lagMs(nowMs) >= lagMsMax)
         .map(({ service }) => `${clientProblemStart}${facts.name} has not accepted the last changes of ${service}`),
     );
     this.#options.onProblems(problems.slice(0, namesMax));

@@ -130,6 +130,21 @@ test('the routes for direct clients refuse a token that may not read the service
   t.deepEqual(Object.keys(http.services), ['web']);
 });
 
+test('a drain warns of a client that has stopped asking, and fails for one whose requests are refused', async (t) => {
+  const site = await siteWithWeb(t);
+  await site.put('db', 'a', { port: 3 });
+  const poll = async (service: string) =>
+    (await fetch(`${site.api}/v1/rollcall/traefik?service=${service}&client=edge`)).status;
+  t.deepEqual([await poll('web'), await poll('db')], [200, 200]);
+  await putRows(site.endpoint, [modeRow('enforce')]);
+  await eventually('ACLs', async () => (await poll('db')) === 403);
+  const polls = setInterval(() => poll('db').catch(() => {}), 1_000);
+  t.teardown(() => clearInterval(polls));
+
+  t.regex((await site.must('service drain web a --timeout 50s')).stderr, /cannot vouch for edge .*\(stopped asking\)/);
+  t.regex((await site.run('service drain db a --timeout 5s')).stderr, /not confirmed by edge at 127.0.0.1\b/);
+});
+
 test('service split and explain warn of a program that reads the complete list of instances', async (t) => {
   const site = await siteWithWeb(t);
   await fetch(`${site.api}/v1/health/service/web?policy`);
