@@ -3,6 +3,7 @@
 
 import { uptime } from 'node:os';
 import { fetchKeys } from '../access/login/fetch-keys.ts';
+import { openProvider } from '../access/sign-on/provider.ts';
 import { exchange } from '../access/trust/join-exchange.ts';
 import { remoteAccess } from '../access/trust/remote-access.ts';
 import { onProcessSignals } from '../agent/exec/process-signals.ts';
@@ -57,6 +58,7 @@ export function verbEnvironment(context: RunContext, otherCommands: readonly str
     reach: tcpReach,
     testPort,
     fetchKeys,
+    openProvider,
     exchange,
     readFile: readUserText,
     findMachine: findMachineSettings,

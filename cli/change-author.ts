@@ -1,10 +1,13 @@
 // Changes the registry for a client command, and says in the journal who did that, and with which command.
 
+import { X509Certificate } from 'node:crypto';
+import { loginUserOf } from '../access/sign-on/login-user.ts';
 import { type ConflictPolicy, retryOnConflict } from '../common/client/conflicts.ts';
 import { ownUserName } from '../common/host/own-user-name.ts';
 import type { Patch, RecordKeys, StoredRecord } from '../common/records/record-keys.ts';
 import { backoffMs } from '../common/runtime/backoff.ts';
 import { sleep } from '../common/runtime/wait.ts';
+import { commonNameOf } from '../common/tls/certificate-rules.ts';
 import {
   type Compare,
   type KeyValue,
@@ -20,6 +23,7 @@ import { parseKey } from '../registry/records/layouts/key-layout.ts';
 import { ownNodeName } from '../registry/records/names/node-name.ts';
 import { storeOf } from './cluster-call.ts';
 import { failure, orExit } from './exit-error.ts';
+import { loginFiles } from './profile.ts';
 import type { Session } from './session.ts';
 
 /** Carries out the operations, with a note if the cluster takes it. Resolves with whether the conditions held. */
@@ -54,8 +58,10 @@ function nodeOf(operation: RequestOp | undefined): string | undefined {
 }
 
 /** `alice on host-a`, or with a user of the cluster `alice (as deploy) on host-a`. */
-export function authorOf({ env, global }: Session): string {
-  const [user = ''] = global.user.split(':');
+export function authorOf({ env, global, readFile }: Session): string {
+  const isLogin = global.user === '' && global.cert === loginFiles(env)?.cert;
+  const login = isLogin ? loginUserOf(commonNameOf(new X509Certificate(readFile(global.cert))) ?? '') : undefined;
+  const user = login?.person ?? global.user.split(':')[0]!;
   return `${ownUserName(env)}${user === '' ? '' : ` (as ${user})`} on ${ownNodeName()}`;
 }
 

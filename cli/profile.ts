@@ -1,7 +1,7 @@
-// The profile: the cluster and the credentials that one user has saved for client commands. This
-// file reads it and decides what applies (DESIGN.md); verbs/profile.ts writes it.
+// The profile: the cluster and the credentials that one user has saved for client commands. `rollcall login` saves a second
+// one, which takes its place. This file reads them and decides what applies (DESIGN.md); the verbs write them.
 
-import { isAbsolute, join } from 'node:path';
+import { dirname, isAbsolute, join } from 'node:path';
 import type { Origin } from '../common/config/assignment.ts';
 import { type Environment, environmentName } from '../common/config/environment.ts';
 import { loadOptions } from '../common/config/load-options.ts';
@@ -33,6 +33,27 @@ export function profilePath({ HOME = '', XDG_CONFIG_HOME = '' }: Environment): s
   return directory === undefined ? undefined : join(directory, 'rollcall', 'profile.env');
 }
 
+export type LoginFiles = Readonly<Record<'cacert' | 'cert' | 'key' | 'profile', string>>;
+
+/** Undefined if the user has no home. */
+export function loginFiles(env: Environment): LoginFiles | undefined {
+  const path = profilePath(env);
+  if (path === undefined) return undefined;
+  const file = (name: string): string => join(dirname(path), name);
+  return {
+    profile: file('login.env'),
+    cacert: file('login-ca.pem'),
+    cert: file('login-cert.pem'),
+    key: file('login-key.pem'),
+  };
+}
+
+/** `settings` are by flag. */
+export function profileText(settings: readonly (readonly [string, string])[]): string {
+  const quoted = (value: string): string => `"${value.replace(/["\\`$]/g, '\\$&')}"`;
+  return settings.map(([name, value]) => `${environmentName('ROLLCALL_', name)}=${quoted(value)}\n`).join('');
+}
+
 /** Throws a UsageError. */
 export function parseProfile(text: string): Profile {
   const { variables: env, invisible } = readEnvironmentFile(text);
@@ -49,7 +70,8 @@ export function readProfile(path: string, readFile: (path: string) => string): P
   } catch (error) {
     // After `su` or `runuser`, HOME may be that of another user.
     if (['ENOENT', 'ENOTDIR', 'EACCES'].includes((error as NodeJS.ErrnoException).code ?? '')) return undefined;
-    throw new UsageError(`${path}: ${messageOf(error)}; "rollcall profile save" replaces the file`, { cause: error });
+    const command = path.endsWith('login.env') ? 'login' : 'profile save';
+    throw new UsageError(`${path}: ${messageOf(error)}; "rollcall ${command}" replaces the file`, { cause: error });
   }
 }
 
@@ -59,9 +81,11 @@ export function withProfile(
   given: ReadonlyMap<string, Origin>,
   { env, readFile }: Pick<SessionEnvironment, 'env' | 'readFile'>,
 ): HostSettings | undefined {
-  const path = profilePath(env);
-  if (path === undefined || given.has('endpoints') || given.has('discovery-srv')) return undefined;
-  const profile = readProfile(path, readFile);
+  const files = loginFiles(env);
+  if (files === undefined || given.has('endpoints') || given.has('discovery-srv')) return undefined;
+  const login = readProfile(files.profile, readFile);
+  const path = login === undefined ? profilePath(env)! : files.profile;
+  const profile = login ?? readProfile(path, readFile);
   if (profile === undefined) return undefined;
   const saved = [...profile].filter(([name]) => ![name, ...(replacedBy[name] ?? [])].some((flag) => given.has(flag)));
   return {

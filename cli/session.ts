@@ -3,6 +3,7 @@
 
 import type { Readable } from 'node:stream';
 import type { FetchKeys } from '../access/login/fetch-keys.ts';
+import type { OpenProvider } from '../access/sign-on/provider.ts';
 import type { JoinEnvironment } from '../access/trust/join-exchange.ts';
 import type { AccessFiles } from '../access/trust/remote-access.ts';
 import type { UserPassword } from '../common/client/auth/token-keeper.ts';
@@ -65,6 +66,7 @@ export interface SessionEnvironment {
   readonly reach: (host: string, port: number) => Promise<Reach>;
   readonly testPort: typeof testPort;
   readonly fetchKeys: FetchKeys;
+  readonly openProvider: OpenProvider;
   readonly exchange: JoinEnvironment['exchange'];
   /** Reads a text file. Throws the system's error. */
   readonly readFile: (path: string) => string;

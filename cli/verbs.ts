@@ -2,7 +2,9 @@
 
 import { accessGrant } from './access/grant.ts';
 import { accessList } from './access/list.ts';
+import { loginVerbs } from './access/login.ts';
 import { accessRevoke } from './access/revoke.ts';
+import { signOnVerbs } from './access/sign-on.ts';
 import { aclBootstrap } from './acl/bootstrap.ts';
 import { aclCreateToken } from './acl/create-token.ts';
 import { aclExplain } from './acl/explain.ts';
@@ -230,6 +232,8 @@ export const verbs: readonly Verb[] = [
   accessGrant,
   accessList,
   accessRevoke,
+  ...signOnVerbs,
+  ...loginVerbs,
   ...profileVerbs,
   dashboardLink,
   dashboardSessions,
@@ -275,6 +279,7 @@ export const groupSummaries: Readonly<Record<string, string>> = {
   'join-token': 'tokens with which hosts and core nodes join a secure cluster',
   token: "tokens for the agent's HTTP API",
   access: 'gives people a role; lists and ends all access of a person or a machine',
+  'sign-on': "lets people sign in to the dashboard with the company's accounts",
   profile: 'saves your endpoints, CA and user, so that commands need no flags',
   dashboard: 'links that sign people in to the dashboard, and their sessions',
   resolver: "lets the programs of this machine resolve Rollcall's names",

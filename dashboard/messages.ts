@@ -112,6 +112,22 @@ export interface Home {
   readonly names: readonly string[];
 }
 
+export interface SignOnOffer {
+  /** The host of the provider; absent without single sign-on. */
+  readonly provider?: string | undefined;
+}
+
+export interface SignOnStart {
+  /** Where the browser goes. */
+  readonly url: string;
+  /** The tab keeps it until the browser is back. */
+  readonly verifier: string;
+}
+
+export interface LoginCode {
+  readonly command: string;
+}
+
 export interface Datacenters {
   /** Absent on a core node, which does not know the name. */
   readonly home?: string | undefined;

@@ -2,6 +2,7 @@
 // them; open-store.ts opens the node's files, first-start.ts or join/ finds the cluster, and
 // peer-links.ts connects to the other members.
 
+import { openProvider } from '../access/sign-on/provider.ts';
 import { exchange } from '../access/trust/join-exchange.ts';
 import { remoteAccess } from '../access/trust/remote-access.ts';
 import type { Logger } from '../common/log.ts';
@@ -175,6 +176,8 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningMember>
       lanes,
       audit: setup.audit.forNode,
       sessionTtlMs: config.dashboard.sessionTtlMs,
+      codeWriter: () => joined?.loginCode,
+      openProvider,
       access: (record) => remoteAccess(record, { directory: '', readFile: () => '' }),
     },
     environment,

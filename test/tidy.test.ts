@@ -75,7 +75,7 @@ const order: Readonly<Record<string, string>> = {
   dashboard: 'keys|usage',
   registry:
     'records sites kv presence sweep keeper journal catalog publish|resolve|follow usage direct queries overview',
-  access: 'trust acl login etcd-roles identity join',
+  access: 'trust acl login sign-on etcd-roles identity join',
   network: 'nft virtual|intentions bystanders',
   agent:
     'checks definitions store docker state publish kv sources requests webhooks|queries|forward|external|events|monitoring acl api exec',
@@ -410,6 +410,7 @@ const networkAdapters: Readonly<Record<string, string>> = {
   'registry/keeper/repeat-check.ts': 'failsCheck',
   'registry/keeper/tcp-reach.ts': 'probePort tcpReach testPort',
   'access/login/fetch-keys.ts': 'fetchKeys',
+  'access/sign-on/provider.ts': 'openProvider',
   'access/trust/remote-access.ts': 'remoteAccess',
   'server/bootstrap/node-http.ts': 'nodeHttp',
   'server/bootstrap/node-names.ts': 'systemNames serverNames',

@@ -9,6 +9,7 @@ import { connectAgain, follow } from './browser/follow.ts';
 import { listenToKeys } from './browser/keyboard.ts';
 import { land, listenToLinks } from './browser/landing.ts';
 import { datacenter, sessionKey, signIn } from './browser/server.ts';
+import { takeProvidersAnswer } from './browser/sign-on.ts';
 import { hasOnlyKeys, homeLoader, place, signInProblem } from './browser/state.ts';
 import { keepTitle } from './browser/title.ts';
 import { hashOf, ownViews, placeOf } from './model/place.ts';
@@ -19,18 +20,20 @@ const takeLink = (): Promise<void> | undefined => {
   if (!location.hash.startsWith(`#${linkPath}`)) return undefined;
   const link = location.hash.slice(linkPath.length + 1);
   history.replaceState(null, '', location.pathname + location.search);
-  return signIn({ link })
-    .then(
+  return signIn({ link });
+};
+const showingProblem = (signingIn: Promise<void> | undefined): Promise<void> | undefined =>
+  signingIn
+    ?.then(
       () => '',
       (error: Error) => error.message,
     )
     .then((problem) => {
       signInProblem.value = problem;
     });
-};
-const signingIn = takeLink();
+const signingIn = showingProblem(takeProvidersAnswer() ?? takeLink());
 const look = (): void => {
-  void takeLink()?.then(connectAgain);
+  void showingProblem(takeLink())?.then(connectAgain);
   const wanted = placeOf(location.hash);
   const next = datacenter !== '' && ownViews.has(wanted.view) ? placeOf('') : wanted;
   land(next);

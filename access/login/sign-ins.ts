@@ -1,6 +1,7 @@
 // The links and sessions of the dashboard, as keys of the cluster, so that every core node knows them.
 // Commands write links, and core nodes turn them into sessions. DESIGN.md has the rules.
 
+import { hash } from 'node:crypto';
 import type { StoredRecord } from '../../common/records/record-keys.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { FairShare, type Holder } from '../../common/runtime/limits/fair-share.ts';
@@ -8,7 +9,7 @@ import type { Limit } from '../../common/runtime/limits/limit-list.ts';
 import { newSecret, type Random } from '../../common/runtime/random.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
-import { LeaseGrantRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import { type Compare, LeaseGrantRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
@@ -16,7 +17,7 @@ import { type SignInRecord, signInRecords } from '../../registry/records/access/
 import { digestOf } from '../../registry/records/names/token-digest.ts';
 
 export const signInsMax = 1_000;
-/** Another session of the same user ends the oldest one, so no user can take all the room. */
+/** Another session of the same person ends the oldest one, so nobody can take all the room. */
 export const sessionsOfUserMax = 20;
 const limitName = 'sign-ins';
 const idChars = 12;
@@ -29,6 +30,27 @@ export interface SignIn extends SignInRecord {
 }
 
 export type NewSignIn = Omit<SignInRecord, 'createdMs' | 'expiresMs'> & { readonly ttlMs: number };
+
+/** What a new record depends on. */
+export interface Basis {
+  /** It is used up in the same transaction. */
+  readonly link?: SignIn | undefined;
+  readonly compare?: readonly Compare[];
+}
+
+interface Users {
+  find(name: string): { readonly password: Buffer | string } | undefined;
+}
+
+/** The stored hash has a salt, so the mark differs for a new user with the same name and password. */
+export function passwordMarkOf(name: string, users: Users): string {
+  return hash('sha256', users.find(name)?.password ?? '');
+}
+
+/** Whether its user was deleted, or has another password now. */
+export function hasEnded({ user }: SignIn, users: Users): boolean {
+  return user !== undefined && user.passwordMark !== passwordMarkOf(user.name, users);
+}
 
 export interface SignInsOptions {
   readonly service: Pick<Service, 'range' | 'txn' | 'leaseGrant'>;
@@ -72,12 +94,14 @@ export class SignIns {
     return stored && this.#valid(stored)[0];
   }
 
-  /** Returns the secret. `link` is used up in the same transaction; undefined if somebody else has used it. */
-  async add({ ttlMs, ...fields }: NewSignIn, link?: SignIn): Promise<string | undefined> {
+  /** Returns the secret; undefined if its basis is gone, or if its sign-on has given a session before. */
+  async add({ ttlMs, ...fields }: NewSignIn, { compare = [], link }: Basis = {}): Promise<string | undefined> {
     const { call, clock, random, service } = this.#options;
     const all = await this.list();
-    const own = all.filter(({ user }) => user !== undefined && user.name === fields.user?.name);
-    const replaced = link === undefined ? own.slice(0, 1 - sessionsOfUserMax) : [link];
+    if (all.some(({ signOn }) => signOn !== undefined && signOn.attempt === fields.signOn?.attempt)) return undefined;
+    const own = all.filter((each) => ownerOf(each) !== undefined && ownerOf(each) === ownerOf(fields));
+    // A session has one code at a time.
+    const replaced = link ? [link] : fields.kind === 'code' ? own : own.slice(0, 1 - sessionsOfUserMax);
     const share = new FairShare({ name: limitName, max: signInsMax });
     for (const each of all) share.add(holderOf(each));
     this.#largestHolder = share.largestHolder();
@@ -93,10 +117,16 @@ export class SignIns {
     const [secret, createdMs] = [newSecret(random), clock.wallMs()];
     const record = signInRecords.format({ ...fields, createdMs, expiresMs: createdMs + ttlMs });
     const request = TxnRequest.create({
-      compare: link === undefined ? [] : [isUnchanged(link.key, link.modRevision)],
+      compare: [...compare, ...(link === undefined ? [] : [isUnchanged(link.key, link.modRevision)])],
       success: [put(signInRecords.key(digestOf(secret)), record, lease.id), ...replaced.map(({ key }) => remove(key))],
     });
     return (await service.txn(request, call())).succeeded ? secret : undefined;
+  }
+
+  /** False if somebody else has used it. */
+  async useUp({ key, modRevision }: SignIn): Promise<boolean> {
+    const request = TxnRequest.create({ compare: [isUnchanged(key, modRevision)], success: [remove(key)] });
+    return (await this.#options.service.txn(request, this.#options.call())).succeeded;
   }
 
   async end(which: SignIn | 'all'): Promise<void> {
@@ -112,6 +142,14 @@ export class SignIns {
   }
 }
 
-function holderOf({ name, user }: Pick<SignInRecord, 'name' | 'user'>): Holder {
+type Origin = Pick<SignInRecord, 'name' | 'session' | 'signOn' | 'user'>;
+
+/** Who can make any number of such records. Undefined for links and their sessions. */
+function ownerOf({ session, signOn, user }: Origin): string | undefined {
+  return user ? `user ${user.name}` : signOn ? `subject ${signOn.subject}` : session && `session ${session}`;
+}
+
+function holderOf({ name, session, signOn, user }: Origin): Holder {
+  if (session !== undefined || signOn !== undefined) return [signOn ? 'sign-on' : 'codes', `for ${name}`];
   return user === undefined ? ['links', `for ${name}`] : ['passwords', `user ${user.name}`];
 }

@@ -79,7 +79,7 @@ export async function askCluster<Answer>(question: Question<Answer>, environment
   const errors = [...problems.values()];
   if (errors.length > 0 && errors.every((error) => error instanceof UnprovedRefusal))
     throw new JoinRefused(reasons.join('; '));
-  const isUnreached = typeof question.trust !== 'string' && errors.every(isWithoutServer);
+  const isUnreached = typeof question.trust !== 'string' && !question.trust.isLogin && errors.every(isWithoutServer);
   if (isUnreached) reasons.push('if these core nodes have been replaced, create a new token');
   throw new (errors.every((error) => error instanceof HttpTimeout) ? NoAnswer : JoinDelayed)(reasons.join('; '));
 }

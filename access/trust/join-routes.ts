@@ -13,6 +13,9 @@ export const joinPaths = {
   leave: '/rollcall/join/leave',
   reader: '/rollcall/join/reader',
   core: '/rollcall/join/core',
+  /** For `rollcall login`, with the secret of its code, and for `rollcall logout`. */
+  login: '/rollcall/join/login',
+  logout: '/rollcall/join/logout',
   /** Only a core node that has no data and waits for its cluster answers it. */
   waiting: '/rollcall/join/waiting',
 } as const;
@@ -89,6 +92,17 @@ export interface ReaderRequest extends Pick<HostRequest, 'node' | 'secret' | 'us
   /** The key that it replaces counts until the next request. 0.4.0 ignores this. */
   readonly keepsFormer?: boolean | undefined;
 }
+
+export const loginAnswerSchema = v.object({
+  certificate: v.string(),
+  trusted: v.string(),
+  endpoints: v.array(v.string()),
+  /** The person, and the roles of the login's user. */
+  name: v.string(),
+  roles: v.array(v.string()),
+  expiresMs: v.number(),
+});
+export type LoginAnswer = field.Value<typeof loginAnswerSchema>;
 
 export interface PermissionsRequest {
   readonly node: string;

@@ -3,7 +3,7 @@
 //
 //     rollcall1.KIND.CLUSTER.CA.SECRET.ENDPOINTS.CHECKSUM
 //
-// KIND is `core`, `host`, `sync-NAME`, or `reader`.
+// KIND is `core`, `host`, `sync-NAME`, or `reader`. The code of `rollcall login` has the same form, with `login`.
 
 import { createHash } from 'node:crypto';
 import type { MachineKind } from '../../registry/records/access/join-records.ts';
@@ -14,6 +14,8 @@ export interface JoinToken {
   readonly sync?: string | undefined;
   /** It is for another datacenter, which joins as a host that may only read. */
   readonly isReader?: boolean | undefined;
+  /** It is a code for `rollcall login`, and admits no machine. */
+  readonly isLogin?: boolean | undefined;
   /** `Authority.cluster`. */
   readonly cluster: string;
   /** The digest of a CA's public key, in hex. */
@@ -37,10 +39,10 @@ export function tokenIdOf(secret: string): string {
   return secretDigest(secret).slice(0, idChars);
 }
 
-export function formatToken({ kind, sync, isReader, cluster, authority, secret, endpoints }: JoinToken): string {
+export function formatToken({ cluster, authority, secret, endpoints, ...use }: JoinToken): string {
   const digest = Buffer.from(authority, 'hex').toString('base64url');
   const places = Buffer.from(endpoints.join()).toString('base64url');
-  const body = [version, useOf({ kind, sync, isReader }), cluster, digest, secret, places].join('.');
+  const body = [version, use.isLogin ? 'login' : useOf(use), cluster, digest, secret, places].join('.');
   return `${body}.${checksumOf(body)}`;
 }
 
@@ -56,15 +58,19 @@ export function bareToken(text: string): string {
 }
 
 /** A problem completes "the token …". */
-export function parseToken(text: string): JoinToken | { readonly problem: string } {
+export function parseToken(text: string, { isLogin = false } = {}): JoinToken | { readonly problem: string } {
   const parts = bareToken(text).split('.');
   const [given = '', use = '', cluster = '', digest = '', secret = '', endpoints = '', checksum] = parts;
+  if (isLogin !== (use === 'login'))
+    return {
+      problem: isLogin ? 'is not one that the dashboard shows under "Command line"' : 'is a code for "rollcall login"',
+    };
   if (!/^rollcall\d+$/.test(given)) {
     return { problem: `is not a join token, which begins with "${version}."; "rollcall join-token create" prints one` };
   }
   if (given !== version) return { problem: 'is of a newer release of Rollcall; upgrade this machine' };
   const sync = /^sync-(.+)/.exec(use)?.[1];
-  const kind = sync === undefined && use !== 'reader' ? use : 'host';
+  const kind = sync === undefined && use !== 'reader' && !isLogin ? use : 'host';
   const isWhole = parts.length === 7 && checksum === checksumOf(parts.slice(0, -1).join('.'));
   if (!isWhole || (kind !== 'core' && kind !== 'host')) {
     return { problem: 'is cut off or damaged: its checksum does not match; copy it again' };
@@ -73,6 +79,7 @@ export function parseToken(text: string): JoinToken | { readonly problem: string
     kind,
     ...(sync === undefined ? {} : { sync }),
     ...(use === 'reader' ? { isReader: true } : {}),
+    ...(isLogin ? { isLogin } : {}),
     cluster,
     authority: Buffer.from(digest, 'base64url').toString('hex'),
     secret,
@@ -83,7 +90,7 @@ export function parseToken(text: string): JoinToken | { readonly problem: string
 /** For messages that quote an argument, which may be a token in the wrong place. */
 export function withoutJoinTokens(text: string): string {
   return text.replace(
-    /\brollcall\d{1,3}\.(?:core\.|host\.|reader\.|sync-)[\w.-]*(?:[ \t]*\r?\n[\s>]*[\w.-]+)*/g,
+    /\brollcall\d{1,3}\.(?:core\.|host\.|login\.|reader\.|sync-)[\w.-]*(?:[ \t]*\r?\n[\s>]*[\w.-]+)*/g,
     '***',
   );
 }

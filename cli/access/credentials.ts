@@ -6,9 +6,13 @@ import { namedRole } from '../../access/etcd-roles/people-roles.ts';
 import { agentUser, rootName } from '../../access/etcd-roles/wanted-access.ts';
 import { stillInUse } from '../../access/identity/hand-made.ts';
 import { KnownRecords } from '../../access/identity/known-records.ts';
+import { loginUserOf } from '../../access/sign-on/login-user.ts';
 import { tokenState } from '../../access/trust/join-records.ts';
+import { shellWord } from '../../common/shell-word.ts';
+import { unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { type HostPermissions, handMadeRecord } from '../../registry/records/access/join-records.ts';
+import { groupRecords } from '../../registry/records/access/sign-in-records.ts';
 import { joinPrefix } from '../../registry/records/declaration.ts';
 import { isSyncNode } from '../../registry/records/names/node-name.ts';
 import { changeAcls, readTable } from '../acl/cluster-acls.ts';
@@ -28,6 +32,8 @@ export interface Credential {
     | 'certificate'
     | 'link'
     | 'session'
+    | 'login'
+    | 'group'
     | 'ACL token'
     | 'host'
     | 'sync'
@@ -51,12 +57,16 @@ export async function readCredentials(session: Session, name?: string): Promise<
   const { users } = await asRoot(session.client.userList(m.AuthUserListRequest.create(), session.call()));
   const records = new KnownRecords((await readRows(session, joinPrefix)).rows);
   const found: Credential[] = [];
-  for (const user of users) {
+  for (const user of users.filter((each) => loginUserOf(each) === undefined)) {
     const holder = user.startsWith(agentUser('')) ? user.slice(agentUser('').length) : user;
     const isJoined = holder !== user && records.hosts.has(holder);
     if (!isJoined && holder === (name ?? holder)) found.push(await ofUser(session, { holder, user }));
   }
-  const others = [...(await ofSignIns(session)), ...(await ofMachines(session, records, name))];
+  const others = [
+    ...(await ofSignIns(session, users)),
+    ...(await ofGroups(session)),
+    ...(await ofMachines(session, records, name)),
+  ];
   const handMade = (await handMadeRecord.get(storeOf(session)))?.record.certificates ?? [];
   const used = records.authority ? stillInUse(handMade, records.authority, session.clock.wallMs()) : [];
   for (const { endMs: expires, name: user, serial: id } of used) {
@@ -75,10 +85,43 @@ async function ofUser(session: Session, { holder, user }: Record<'holder' | 'use
   return { holder, kind: 'user', id: user, rights, end: isOwnUser(holder) ? `rollcall user passwd ${user}` : end };
 }
 
-async function ofSignIns(session: Session): Promise<Credential[]> {
-  return (await readSignIns(session)).map((each) => {
-    const { expiresMs: expires, id, kind, mayWrite, name, roles = [mayWrite ? 'write' : 'read'] } = each;
-    return { holder: name, kind, id, rights: roles, expires, end: () => asRoot(signIns(session).end(each)) };
+/** The core nodes would end the logins of a session too, but only a moment after this command. */
+async function ofSignIns(session: Session, users: readonly string[]): Promise<Credential[]> {
+  const logins = users.flatMap((user) => loginUserOf(user) ?? []);
+  const deletion = (name: string) => (): Promise<unknown> =>
+    asRoot(
+      unless(['userNotFound'], () =>
+        session.client.userDelete(m.AuthUserDeleteRequest.create({ name }), session.call()),
+      ),
+    );
+  return (await readSignIns(session)).flatMap((each): Credential[] => {
+    const {
+      expiresMs: expires,
+      id,
+      kind,
+      mayWrite,
+      name: holder,
+      roles: rights = [mayWrite ? 'write' : 'read'],
+    } = each;
+    const own = logins.filter((login) => login.session === id);
+    return [
+      {
+        holder,
+        kind: kind === 'link' ? kind : 'session',
+        id,
+        rights,
+        expires,
+        end: () => asRoot(signIns(session).end(each)),
+      },
+      ...own.map(({ name }) => ({ holder, kind: 'login', id: name, rights, expires, end: deletion(name) }) as const),
+    ];
+  });
+}
+
+async function ofGroups(session: Session): Promise<Credential[]> {
+  return (await asRoot(groupRecords.list(storeOf(session)))).map(({ name, record }) => {
+    const end = `rollcall access revoke --group ${shellWord(name)}`;
+    return { holder: name, kind: 'group', id: name, rights: record.roles, end };
   });
 }
 

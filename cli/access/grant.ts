@@ -3,21 +3,22 @@
 
 import { namedRole, peopleAccess, permissionsOfRole } from '../../access/etcd-roles/people-roles.ts';
 import { agentUser } from '../../access/etcd-roles/wanted-access.ts';
-import { AuthStatusRequest } from '../../common/wire/api/generated/messages.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
 import { badArgs } from '../exit-error.ts';
 import { joinStore } from '../join/cluster-records.ts';
 import { askNewPassword, readPassword } from '../secret-prompt.ts';
-import { defineVerb, flag, type Verb } from '../verb.ts';
+import { defineVerb, flag, textFlag, type Verb } from '../verb.ts';
 import { isOwnUser } from './credentials.ts';
-import { asRoot, checkName, linkOptions, printLink } from './links.ts';
+import { grantToGroup } from './groups.ts';
+import { asRoot, checkName, linkOptions, printLink, warnWithoutUsers } from './links.ts';
 
 const rolesMax = 50;
 
 export const accessGrant: Verb = defineVerb({
   name: 'access grant',
-  usage: 'NAME ROLE… [--link]',
-  summary: 'gives a person the role viewer, operator, deployer or editor, as a user or by a link to the dashboard',
+  usage: 'NAME ROLE… [--link] | --group GROUP ROLE…',
+  summary:
+    'gives a person the role viewer, operator, deployer or editor, as a user, by a link to the dashboard, or by a group',
   details: [
     'viewer            sees services, traffic and history, but no keys',
     'operator          also drains, and sets traffic rules',
@@ -31,10 +32,18 @@ export const accessGrant: Verb = defineVerb({
   ].join('\n'),
   options: {
     link: flag('create no user, but print an address that signs the person in once'),
+    group: textFlag('', 'GROUP', 'give the roles to a group of the provider of "rollcall sign-on set"'),
     ...linkOptions,
     'password-stdin': flag('read the password of a new user from standard input'),
   },
-  async run({ args: [name = '', ...words], given, session, values }) {
+  async run({ args, given, session, values }) {
+    if (given.has('group')) {
+      const unused = ['link', 'password-stdin', ...Object.keys(linkOptions)].find((option) => given.has(option));
+      if (unused) throw badArgs(`--${unused} cannot be used with --group`);
+      if (args.length === 0) throw badArgs('access grant needs a role, as in "access grant --group shop viewer"');
+      return grantToGroup(session, values.group, checkedRoles(args)).then(() => 0);
+    }
+    const [name = '', ...words] = args;
     const roles = checkedRoles(words);
     if (roles.length === 0) throw badArgs('access grant needs a name and a role, as in "access grant anna viewer"');
     checkName(name, 'NAME');
@@ -61,9 +70,7 @@ export const accessGrant: Verb = defineVerb({
       const text = `${isNew ? 'the new user ' : ''}${name} has these roles: ${all.join(', ')}`;
       session.out.write(`${session.printer.format === 'json' ? JSON.stringify({ name, isNew, roles: all }) : text}\n`);
     }
-    const { enabled } = await asRoot(session.client.authStatus(AuthStatusRequest.create(), session.call()));
-    if (!enabled)
-      session.out.complain('Warning: authentication is off, so every client of the cluster may do everything');
+    await warnWithoutUsers(session);
     return 0;
   },
 });

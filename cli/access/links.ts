@@ -7,9 +7,10 @@ import { linkPath } from '../../access/login/sign-in-link.ts';
 import { type NewSignIn, type SignIn, SignIns } from '../../access/login/sign-ins.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { serverFacts } from '../../common/client/server-facts.ts';
+import { printableLine } from '../../common/printable-text.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { readClientTls } from '../../common/tls/client-tls.ts';
-import { PermissionType } from '../../common/wire/api/generated/messages.ts';
+import { AuthStatusRequest, type Member, PermissionType } from '../../common/wire/api/generated/messages.ts';
 import { authorityRecord, passwordsRecord } from '../../registry/records/access/join-records.ts';
 import { subscriptionRecords } from '../../registry/records/reports/proxy-reports.ts';
 import { askCluster } from '../cluster-call.ts';
@@ -33,7 +34,7 @@ export function checkName(name: string, argument: string): void {
 
 export async function printLink(session: Session, link: Omit<NewSignIn, 'kind'>, url: string): Promise<void> {
   const { mayWrite, name, roles, ttlMs } = link;
-  const page = url === '' ? await ownPage(session) : pageAt(url);
+  const page = url === '' ? (await corePages(session))[0] : pageAt(url);
   const address = `${page}#${linkPath}${await asRoot(signIns(session).add({ ...link, kind: 'link' }))}`;
   session.out.write(`${address}\n`, { url: address, name, mayWrite, roles, ttlMs });
   if (session.printer.format === 'json') return;
@@ -43,7 +44,7 @@ export async function printLink(session: Session, link: Omit<NewSignIn, 'kind'>,
 
 /** The session of a user has the roles that the user has now, and has ended if the user is deleted. */
 export async function readSignIns(session: Session): Promise<SignIn[]> {
-  const all = await asRoot(signIns(session).list());
+  const all = (await asRoot(signIns(session).list())).filter(({ kind }) => kind !== 'code');
   const users = new Map<string, Pick<SignIn, 'mayWrite' | 'roles'> | undefined>();
   for (const { user } of all)
     if (user && !users.has(user.name)) users.set(user.name, await asRoot(rightsOf(session, user.name)));
@@ -68,6 +69,31 @@ export function signIns(session: Session): SignIns {
   return new SignIns({ ...session, service: session.client, call: () => session.call() });
 }
 
+/** Makes a change that takes rights away, and ends the sessions that have them: also those that begin meanwhile. */
+export async function endingSessions<T>(
+  session: Session,
+  isAffected: (signIn: SignIn) => boolean,
+  change: () => Promise<T>,
+): Promise<T> {
+  const end = async (): Promise<void> => {
+    for (const each of (await asRoot(signIns(session).list())).filter(isAffected)) {
+      await asRoot(signIns(session).end(each));
+      const text = printableLine(`ended the session ${each.id} (${each.name})`);
+      session.out.write(`${text}\n`, { ended: [{ kind: each.kind, id: each.id }] });
+    }
+  };
+  await end();
+  const result = await change();
+  await end();
+  return result;
+}
+
+export async function warnWithoutUsers(session: Session): Promise<void> {
+  const { enabled } = await asRoot(session.client.authStatus(AuthStatusRequest.create(), session.call()));
+  if (!enabled)
+    session.out.complain('Warning: authentication is off, so every client of the cluster may do everything');
+}
+
 export function asRoot<T>(work: T | Promise<T>): Promise<T> {
   return orExit(work).catch((error: Error) => {
     if (!isDenied(error.cause)) throw error;
@@ -76,24 +102,25 @@ export function asRoot<T>(work: T | Promise<T>): Promise<T> {
 }
 
 /** `https://a.example/rollcall` has the page at `https://a.example/rollcall/ui/`. */
-function pageAt(base: string): string {
+export function pageAt(base: string): string {
   const url = URL.canParse(base) ? new URL(base) : undefined;
   if (url === undefined || !['http:', 'https:'].includes(url.protocol) || url.search + url.hash + url.username !== '')
     throw badArgs('--url: expected an address such as https://rollcall.example.com');
   return `${url.origin}${url.pathname.replace(/\/(?:ui\/?)?$/, '')}/ui/`;
 }
 
-/** That of the member which this command has reached. Rejects if a browser could not use it. */
-async function ownPage(session: Session): Promise<string> {
+/** One for each member, beginning with the one that this command has reached. Rejects if a browser could not use them. */
+export async function corePages(session: Session): Promise<string[]> {
   const records = await asRoot(joinStore(session).read([authorityRecord.key(), passwordsRecord.key()]));
   if (records.has(authorityRecord.key()) && !records.has(passwordsRecord.key())) {
     const advice = 'run "rollcall auth passwords on", or give --url with an address of --listen-dashboard-urls';
     throw new ExitError(exitCodes.error, `the client port demands a certificate from browsers: ${advice}`);
   }
   const { header, members } = await askCluster(session, 'memberList');
-  const url = members.find(({ id }) => id === header?.memberId)?.clientUrls.find((each) => each.startsWith('http'));
+  const urlOf = (member?: Member): string | undefined => member?.clientUrls.find((each) => each.startsWith('http'));
+  const url = urlOf(members.find(({ id }) => id === header?.memberId));
   if (url === undefined) throw badArgs('this core node advertises no URL for browsers: give --url');
   const { etcdVersion } = await serverFacts(url, readClientTls(session.global));
-  if (etcdVersion === undefined) return pageAt(url);
+  if (etcdVersion === undefined) return [...new Set([url, ...members.flatMap((it) => urlOf(it) ?? [])])].map(pageAt);
   throw new ExitError(exitCodes.error, 'etcd has no dashboard: open http://127.0.0.1:8500/ui/ on a host');
 }

@@ -9,20 +9,23 @@ import { AuthUserRevokeRoleRequest } from '../../common/wire/api/generated/messa
 import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
 import { joinStore } from '../join/cluster-records.ts';
 import type { Session } from '../session.ts';
-import { defineVerb, noOptions, type Verb } from '../verb.ts';
+import { defineVerb, textFlag, type Verb } from '../verb.ts';
 import { type Credential, readCredentials } from './credentials.ts';
 import { checkedRoles } from './grant.ts';
+import { revokeFromGroup } from './groups.ts';
 import { asRoot, readSignIns, signIns } from './links.ts';
 
 export const accessRevoke: Verb = defineVerb({
   name: 'access revoke',
-  usage: 'NAME [ROLE…]',
+  usage: 'NAME [ROLE…] | --group GROUP [ROLE…]',
   summary: 'ends all access of a person or a machine, or only these roles',
   details:
     'It ends what "rollcall access list NAME" shows. If others may depend on a credential, as on a join token, it names\n' +
     'the command that ends that one, and exits with 1. NAME can also be the id of an ACL token.',
-  options: noOptions,
-  async run({ args: [name, ...roles], session }) {
+  options: { group: textFlag('', 'GROUP', 'take the roles from a group of the provider, and end its sessions') },
+  async run({ args, given, session, values }) {
+    if (given.has('group')) return revokeFromGroup(session, values.group, checkedRoles(args)).then(() => 0);
+    const [name, ...roles] = args;
     if (!name) throw badArgs('access revoke needs the name of a person or a machine');
     return roles.length === 0 ? endAll(session, name) : endRoles(session, name, checkedRoles(roles));
   },
@@ -40,6 +43,7 @@ async function endAll(session: Session, name: string): Promise<number> {
       `a person and a host have the name ${name}: use "user delete" and "dashboard revoke", or "node forget"`,
     );
   }
+  const isSignedOn = (await readSignIns(session)).some((it) => it.name === name && it.signOn !== undefined);
   const seen = new Set<string>();
   let isComplete = true;
   const endEach = async (credentials: readonly Credential[]): Promise<void> => {
@@ -55,6 +59,7 @@ async function endAll(session: Session, name: string): Promise<number> {
   await endEach(found);
   // A link may have become a session meanwhile.
   if (found.some(({ kind }) => kind === 'link')) await endEach(await readCredentials(session, name));
+  if (isSignedOn) session.out.complain(printableLine(`${name} can sign in again, unless the provider prevents that.`));
   return isComplete ? 0 : exitCodes.error;
 }
 

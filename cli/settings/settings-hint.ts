@@ -8,6 +8,7 @@ import { ExitError, RemoteError } from '../exit-error.ts';
 import { type HostSettings, hostSettingsPath } from './host-settings.ts';
 
 const howToName = 'name a core node with --endpoints or ROLLCALL_ENDPOINTS';
+const loginAdvice = 'your login may have ended: run "rollcall login" with a new code, or "rollcall logout"';
 
 export interface CommandSettings {
   readonly host: HostSettings;
@@ -51,6 +52,7 @@ export function withOutageHint(error: unknown): unknown {
 /** For `doctor`: what an endpoint that cannot be asked may have to do with this machine. */
 export function machineAdvice({ endpoints, host }: CommandSettings): MachineAdvice {
   if (endpoints !== undefined) return {};
+  if (host.path?.endsWith('login.env') === true) return { refused: loginAdvice };
   if (host.path?.endsWith('client.env') === true) {
     return {
       refused:
@@ -79,6 +81,7 @@ function endpointHint(host: HostSettings, endpoints: Origin | undefined): string
   if (endpoints !== undefined) {
     return endpoints.kind === 'environment' ? `the endpoints are those of ${endpoints.name}` : undefined;
   }
+  if (path.endsWith('login.env')) return loginAdvice;
   const variable = used.get('endpoints') ?? used.get('discovery-srv');
   if (variable !== undefined) return `the endpoints are those of ${variable} in ${path}`;
   if (hasJoined(host)) {

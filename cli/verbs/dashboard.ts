@@ -37,7 +37,7 @@ export const dashboardSessions: Verb = defineVerb({
     if (args.length > 0) throw badArgs('dashboard sessions takes no arguments');
     const all = (await readSignIns(session)).map((each) => {
       const { id, name, mayWrite, roles, from, createdMs: created, expiresMs: expires } = each;
-      const kind = each.kind === 'link' ? 'unused link' : each.user === undefined ? 'link' : 'password';
+      const kind = each.kind === 'link' ? 'unused link' : each.signOn ? 'sign-on' : each.user ? 'password' : 'link';
       return { id, name, kind, mayWrite, roles, from, created, expires };
     });
     printService(session, {
@@ -67,7 +67,7 @@ export const dashboardRevoke: Verb = defineVerb({
     if (values.all === args.length > 0)
       throw badArgs('dashboard revoke needs ids or names of "dashboard sessions", or --all');
     const store = signIns(session);
-    const all = await asRoot(store.list());
+    const all = (await asRoot(store.list())).filter(({ kind }) => kind !== 'code');
     const unknown = args.find((word) => !all.some(({ id, name }) => word === id || word === name));
     if (unknown !== undefined) throw new ExitError(exitCodes.error, `no session or link has the id or name ${unknown}`);
     const chosen = all.filter(({ id, name }) => values.all || args.includes(id) || args.includes(name));

@@ -1,9 +1,16 @@
 // `profile save`, `profile show` and `profile remove`. ../profile.ts reads the file for other commands.
 
 import { resolve } from 'node:path';
-import { environmentName } from '../../common/config/environment.ts';
 import { failure } from '../exit-error.ts';
-import { type ProfileFlag, parseProfile, profileFlags, profilePath, readProfile } from '../profile.ts';
+import {
+  loginFiles,
+  type ProfileFlag,
+  parseProfile,
+  profileFlags,
+  profilePath,
+  profileText,
+  readProfile,
+} from '../profile.ts';
 import { usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
@@ -22,12 +29,13 @@ const save = defineVerb({
     const path = pathOf({ args, session });
     if (!given.has('endpoints')) throw usageError('profile save needs --endpoints');
     const settings = await settingsOf(session);
-    const lines = settings.map(([name, value]) => `${environmentName('ROLLCALL_', name)}="${escaped(value)}"\n`);
-    const readBack = parseProfile(lines.join(''));
+    const readBack = parseProfile(profileText(settings));
     const changed = settings.find(([name, value]) => String(readBack.get(name)) !== value);
     if (changed) throw usageError(`--${changed[0]}: a value within blanks or quotes cannot be saved`);
-    await writeSecretFile(path, lines.join(''));
+    await writeSecretFile(path, profileText(settings));
     session.out.write(`saved ${path}\n`, { path });
+    if ((await textOfFile(loginFiles(session.env)!.profile)) !== undefined)
+      session.out.complain('Warning: commands use your login instead, until you run "rollcall logout"');
     return 0;
   },
 });
@@ -35,10 +43,11 @@ const save = defineVerb({
 const show = defineVerb({
   name: 'profile show',
   usage: '',
-  summary: 'shows the saved settings, except the password',
+  summary: 'shows the saved settings or those of your login, except the password',
   options: noOptions,
   async run({ args, session }) {
-    const path = pathOf({ args, session });
+    const [saved, login] = [pathOf({ args, session }), loginFiles(session.env)!.profile];
+    const path = (await textOfFile(login)) === undefined ? saved : login;
     const profile = readProfile(path, session.readFile);
     if (profile === undefined) throw failure(`there is no ${path}; "rollcall profile save" writes it`);
     const shown = (name: ProfileFlag, text: string): string => (name === 'user' ? text.split(':')[0]! : text);
@@ -84,8 +93,4 @@ async function settingsOf({ global }: Session): Promise<(readonly [ProfileFlag, 
   const [user = '', ...rest] = global.user.split(':');
   const all = { ...files, endpoints: endpoints.join(), user, password: password || rest.join(':') };
   return profileFlags.flatMap((name) => (all[name] === '' ? [] : [[name, all[name]] as const]));
-}
-
-function escaped(value: string): string {
-  return value.replace(/["\\`$]/g, '\\$&');
 }

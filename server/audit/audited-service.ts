@@ -100,6 +100,7 @@ class CallRecord {
       // This member may have learned the token only during the call.
       user: this.#user ?? userOf(this.#call),
       link: person?.isLink,
+      subject: person?.subject,
       certificate: certificateName,
       address: peer,
       via,

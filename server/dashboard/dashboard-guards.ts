@@ -73,10 +73,12 @@ function callerFor(node: CoreNode, { audit, person, request }: Visit): PageCalle
   const { certificateName, peer } = new GatewayCall(request);
   const [name, address] = [person?.name ?? 'somebody', request.socket.remoteAddress];
   const ofLink = person?.link && rangesOfLink(person.link);
+  const subject = person?.link?.signOn?.subject;
+  const origin = { isLink: subject === undefined ? ofLink && true : undefined, subject } as const;
   const ranges = (): UserRanges | undefined => ofLink ?? (person && node.users.rangesOf(person.name));
   const report = (lack: Lack): void => {
     const key = typeof lack === 'string' ? undefined : lack.stored && keyBytes(lack.stored.key);
-    const who = { user: person?.name, link: ofLink && true, certificate: certificateName, address: peer };
+    const who = { user: person?.name, link: origin.isLink, subject, certificate: certificateName, address: peer };
     audit?.log.add({ call: 'dashboard', ...who, key, result: 'PERMISSION_DENIED' });
   };
   const access = (): Access => {
@@ -86,7 +88,7 @@ function callerFor(node: CoreNode, { audit, person, request }: Visit): PageCalle
   // The API itself is open without authentication; the dashboard need not be.
   const mayWrite = ranges() ? changesAnything(ranges()!) : isLoopback(address ?? '');
   return {
-    service: withOwnCalls(node.service, { certificateName, peer, person: person && { name, isLink: ofLink && true } }),
+    service: withOwnCalls(node.service, { certificateName, peer, person: person && { name, ...origin } }),
     call: () => outgoingCall(),
     mayWrite,
     name: `${name} at ${address}`,

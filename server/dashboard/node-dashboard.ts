@@ -1,6 +1,7 @@
 // The dashboard of a core node, put together. Its clients see what they may read over the API: with
 // authentication, a page needs a session or a token of a user.
 
+import type { OpenProvider } from '../../access/sign-on/provider.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { BodyReader } from '../../common/port/gateway/request-body.ts';
 import { type Guards, Routes } from '../../common/port/routes/routes.ts';
@@ -21,7 +22,8 @@ import type { CoreNode } from '../node/core-node.ts';
 import { statusOf } from '../node/member-status.ts';
 import { dashboardGuards } from './dashboard-guards.ts';
 import { withOwnCalls } from './own-calls.ts';
-import { Sessions } from './sessions.ts';
+import { Sessions, type SessionsOptions } from './sessions.ts';
+import { SignOn } from './sign-on.ts';
 
 export interface NodeDashboard {
   /** For the port that gets the routes. */
@@ -32,7 +34,7 @@ export interface NodeDashboard {
   close(): void;
 }
 
-export interface NodeDashboardOptions {
+export interface NodeDashboardOptions extends Pick<SessionsOptions, 'codeWriter'> {
   readonly name: string;
   /** Clients must have a certificate. */
   readonly needsCertificate: () => boolean;
@@ -41,13 +43,15 @@ export interface NodeDashboardOptions {
   readonly lanes: LoginLanes;
   readonly sessionTtlMs: number;
   readonly access: AccessTo;
+  readonly openProvider: OpenProvider;
 }
 
 export function nodeDashboard(
   node: CoreNode,
-  { access, audit, name, needsCertificate, foreignLayouts = [], lanes, sessionTtlMs }: NodeDashboardOptions,
+  options: NodeDashboardOptions,
   environment: RoleEnvironment,
 ): NodeDashboard {
+  const { access, audit, codeWriter, foreignLayouts = [], lanes, name, needsCertificate, openProvider } = options;
   const service = withOwnCalls(node.service);
   const registry = new OnDemandRegistry({ ...environment, service, foreignLayouts });
   const views = new DashboardViews({
@@ -74,12 +78,14 @@ export function nodeDashboard(
     access,
     ...environment,
   });
-  const sessions = new Sessions({ ...environment, node, lanes, ttlMs: sessionTtlMs });
+  const sessions = new Sessions({ ...environment, node, lanes, codeWriter, ttlMs: options.sessionTtlMs });
+  const signOn = new SignOn({ ...environment, store: { service, call: outgoingCall }, sessions, openProvider });
   const { callerOf, guards } = dashboardGuards(node, sessions, audit);
   const keys = { bodies: new BodyReader(environment.clock, plainBytesMax) };
   const addRoutes = (router: Routes): void => {
     addDashboardRoutes(router, { views, callerOf, keys, ...environment });
     sessions.addRoutes(router);
+    signOn.addRoutes(router);
     addCoreEntrance(router, { service, call: outgoingCall }, environment.clock);
   };
   const routes = new Routes(guards);
@@ -92,6 +98,7 @@ export function nodeDashboard(
       views.close();
       registry.close();
       sessions.close();
+      signOn.close();
       keys.bodies.close();
     },
   };

@@ -2,15 +2,18 @@
 
 import type { Need, Rules } from '../../access/acl/rights.ts';
 import { peopleAccess, viewedPrefixes } from '../../access/etcd-roles/people-roles.ts';
+import type { WantedAccess } from '../../access/etcd-roles/wanted-access.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { type Permission, PermissionType } from '../../common/wire/api/generated/messages.ts';
 import type { SignInRecord } from '../../registry/records/access/sign-in-records.ts';
 import { joinPrefix } from '../../registry/records/declaration.ts';
 import { kvRecords } from '../../registry/records/kv/kv-records.ts';
-import { ownPrefixes } from '../../registry/records/record-kinds.ts';
+import { ownPrefixes, recordKinds } from '../../registry/records/record-kinds.ts';
 import { subscriptionRecords } from '../../registry/records/reports/proxy-reports.ts';
 import { coveredBy, type UserRanges } from '../auth/user-ranges.ts';
 import { type KeyRange, keyBytes, keyRange } from '../mvcc/key-range.ts';
+
+type LinkRights = Pick<SignInRecord, 'mayWrite' | 'roles'>;
 
 const usersKeys = [rangeBelow(kvRecords.prefix), ...rangesOutside(ownPrefixes)];
 
@@ -34,13 +37,30 @@ export function changesAnything({ isRoot, write }: UserRanges): boolean {
 }
 
 /** Without roles, a link has all keys but those of joining, which would outlast its session. */
-export function rangesOfLink({ mayWrite, roles }: Pick<SignInRecord, 'mayWrite' | 'roles'>): UserRanges {
-  const permType = mayWrite ? PermissionType.READWRITE : PermissionType.READ;
-  const whole = rangesOutside([joinPrefix]).map(
-    ({ end, start }): Permission => ({ permType, key: keyBytes(start), rangeEnd: keyBytes(end ?? '\0') }),
-  );
+export function rangesOfLink({ mayWrite, roles }: LinkRights): UserRanges {
+  const whole = permissionsOutside([joinPrefix], mayWrite);
   const named = [...peopleAccess(roles ?? ['viewer'], []).roles.values()].flat();
   return { isRoot: false, ...coveredBy(roles === undefined ? [...named, ...whole] : named) };
+}
+
+/** The same rights as roles of etcd. Its API cannot hide a field, so they lack the records with secrets. */
+export function accessOfLink(
+  { mayWrite, roles }: LinkRights,
+  foreignPrefixes: readonly string[],
+): WantedAccess['roles'] {
+  const named = peopleAccess(roles ?? ['viewer'], foreignPrefixes).roles;
+  if (roles !== undefined) return named;
+  const secret = recordKinds.filter(({ area, secrets }) => secrets.length > 0 && area !== joinPrefix);
+  const whole = permissionsOutside([joinPrefix, ...secret.map(({ prefix }) => prefix)], mayWrite);
+  const role = `rollcall-link-${mayWrite ? 'write' : 'read'}`;
+  return new Map([...named, [role, whole.map((permission) => ({ ...permission, text: 'all keys without secrets' }))]]);
+}
+
+function permissionsOutside(prefixes: readonly string[], mayWrite: boolean): Permission[] {
+  const permType = mayWrite ? PermissionType.READWRITE : PermissionType.READ;
+  // etcd's API has no empty key.
+  const bytes = (text: string | null): Buffer => keyBytes(text || '\0');
+  return rangesOutside(prefixes).map(({ end, start }) => ({ permType, key: bytes(start), rangeEnd: bytes(end) }));
 }
 
 function rangeBelow(prefix: string): KeyRange {

@@ -1,10 +1,16 @@
 // Signs people in to the dashboard of a core node, with a link or a password, and finds the session of a
 // request. A session counts only below /ui. ../../dashboard/DESIGN.md has the rules.
 
-import { hash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { Context } from 'koa';
-import { type NewSignIn, type SignIn, SignIns } from '../../access/login/sign-ins.ts';
+import {
+  type Basis,
+  hasEnded,
+  type NewSignIn,
+  passwordMarkOf,
+  type SignIn,
+  SignIns,
+} from '../../access/login/sign-ins.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { parseHostPort } from '../../common/config/host-port.ts';
 import { GatewayCall } from '../../common/port/gateway/gateway-call.ts';
@@ -19,7 +25,7 @@ import { addressOf } from '../../common/wire/api/caller-path.ts';
 import { apiError, isApiError } from '../../common/wire/api/errors.ts';
 import { AuthenticateRequest } from '../../common/wire/api/generated/messages.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
-import { sessionHeader } from '../../dashboard/messages.ts';
+import { type LoginCode, sessionHeader } from '../../dashboard/messages.ts';
 import { signInRecords } from '../../registry/records/access/sign-in-records.ts';
 import type { LoginLanes } from '../auth/login-lanes.ts';
 import type { Requester } from '../commands/generated/commands.ts';
@@ -33,6 +39,7 @@ const bodyBytesMax = 4_096;
 const lookupsMax = 64;
 /** Hosts that join change the users all the time. */
 const sweepAfterMs = 500;
+const codeTtlMs = 300_000;
 
 const ended = new ApiError(Status.UNAUTHENTICATED, 'your session has ended: sign in again');
 const deadLink = new ApiError(
@@ -44,6 +51,8 @@ export interface SessionsOptions extends Pick<RoleEnvironment, 'clock' | 'limitL
   readonly node: Pick<CoreNode, 'alarms' | 'onUsersChange' | 'requireUser' | 'service' | 'store' | 'users'>;
   readonly lanes: LoginLanes;
   readonly ttlMs: number;
+  /** Makes the text for `rollcall login` from its secret. Undefined if this node cannot sign certificates. */
+  readonly codeWriter: () => ((secret: string) => string) | undefined;
 }
 
 /** Marks the token of etcd's API that stands in for a session while the cluster has no space for one. */
@@ -51,8 +60,8 @@ const withoutSpace = 'full:';
 
 export interface Person {
   readonly name: string;
-  /** Absent for a user. */
-  readonly link?: Pick<SignIn, 'mayWrite' | 'roles'>;
+  /** The session of a link or a single sign-on, which has its own rights. Absent for a user. */
+  readonly link?: Pick<SignIn, 'mayWrite' | 'roles' | 'signOn'>;
 }
 
 interface Admission {
@@ -86,11 +95,20 @@ export class Sessions {
     const secret = String(request.headers[sessionHeader] ?? '');
     if (secret === '') return undefined;
     if (secret.startsWith(withoutSpace)) return this.#ofToken(secret.slice(withoutSpace.length));
-    const known = isChange ? undefined : await this.#signIns.find(secret, { serializable: true });
-    // Another member may have made it a moment ago.
-    const session = known ?? (await this.#lookUp(secret, new GatewayCall(request).peer));
-    if (session?.kind !== 'session' || this.#hasEnded(session)) throw ended;
+    const session = await this.#sessionOf(request, isChange);
     return session.user === undefined ? { name: session.name, link: session } : { name: session.user.name };
+  }
+
+  /** Undefined if the basis is gone. */
+  async begin(person: Omit<NewSignIn, 'kind' | 'ttlMs'>, peer: string, basis?: Basis): Promise<Admission | undefined> {
+    const { log, ttlMs } = this.#options;
+    const { name, signOn, user } = person;
+    const from = parseHostPort(peer)?.host ?? 'a socket';
+    const session = await this.#signIns.add({ ...person, kind: 'session', from, ttlMs }, basis);
+    if (session === undefined) return undefined;
+    const way = signOn ? { with: 'sign-on', subject: signOn.subject } : { with: user ? 'password' : 'link' };
+    log.info('somebody has signed in to the dashboard', { name, from, ...way });
+    return { session };
   }
 
   addRoutes(router: Routes): void {
@@ -103,6 +121,13 @@ export class Sessions {
       if (session !== undefined) await this.#signIns.end(session);
       context.body = {};
     });
+    router.post('/ui/session/code', 'public', async (context) => {
+      context.set('Cache-Control', 'no-store');
+      const secret = context.get(sessionHeader);
+      if (secret === '') throw new ApiError(Status.INVALID_ARGUMENT, 'only a session of the dashboard gets a code');
+      if (secret.startsWith(withoutSpace)) throw apiError('noSpace');
+      context.body = await this.#codeFor(await this.#sessionOf(context.req, true));
+    });
   }
 
   close(): void {
@@ -111,13 +136,27 @@ export class Sessions {
     void this.#sweep.stop();
   }
 
-  #hasEnded({ user }: SignIn): boolean {
-    return user !== undefined && user.passwordMark !== this.#passwordMark(user.name);
+  async #sessionOf(request: IncomingMessage, isChange: boolean): Promise<SignIn> {
+    const secret = String(request.headers[sessionHeader] ?? '');
+    const known = isChange ? undefined : await this.#signIns.find(secret, { serializable: true });
+    // Another member may have made it a moment ago.
+    const session = known ?? (await this.#lookUp(secret, new GatewayCall(request).peer));
+    if (session?.kind !== 'session' || hasEnded(session, this.#options.node.users)) throw ended;
+    return session;
+  }
+
+  async #codeFor({ id, name }: SignIn): Promise<LoginCode> {
+    const write = this.#options.codeWriter();
+    if (write === undefined)
+      throw new ApiError(Status.FAILED_PRECONDITION, '"rollcall login" needs a cluster that was set up with --init');
+    const secret = await this.#signIns.add({ kind: 'code', name, mayWrite: false, session: id, ttlMs: codeTtlMs });
+    return { command: `rollcall login ${write(secret!)}` };
   }
 
   /** They are refused anyway, but commands cannot know that, and would list them. */
   async #deleteEnded(): Promise<void> {
-    for (const session of await this.#signIns.list()) if (this.#hasEnded(session)) await this.#signIns.end(session);
+    const { users } = this.#options.node;
+    for (const session of await this.#signIns.list()) if (hasEnded(session, users)) await this.#signIns.end(session);
   }
 
   /** Nobody could revoke it, so it ends when there is space again. */
@@ -160,7 +199,9 @@ export class Sessions {
   async #withLink(secret: string, peer: string): Promise<Admission> {
     const link = await this.#lookUp(secret, peer);
     if (link?.kind !== 'link') throw deadLink;
-    return this.#begin({ name: link.name, mayWrite: link.mayWrite, roles: link.roles }, peer, link);
+    const admission = await this.begin({ name: link.name, mayWrite: link.mayWrite, roles: link.roles }, peer, { link });
+    if (admission === undefined) throw deadLink;
+    return admission;
   }
 
   async #withPassword(login: Pick<AuthenticateRequest, 'name' | 'password'>, call: Call): Promise<Admission> {
@@ -169,31 +210,14 @@ export class Sessions {
     const { token } = await lanes.run(login, call, () =>
       node.service.authenticate(AuthenticateRequest.create(login), call),
     );
-    const user = { name, passwordMark: this.#passwordMark(name) };
+    const user = { name, passwordMark: passwordMarkOf(name, node.users) };
     // A new password ends the token, so the mark is that of the password that was shown.
     await this.#userWith(token);
     const ranges = node.users.rangesOf(name);
     const mayWrite = ranges !== undefined && changesAnything(ranges);
-    return this.#begin({ name, mayWrite, user }, call.peer).catch((error: unknown) =>
-      isApiError(error, 'noSpace') ? { session: withoutSpace + token } : Promise.reject(error),
+    return this.begin({ name, mayWrite, user }, call.peer).then(
+      (admission) => admission!,
+      (error: unknown) => (isApiError(error, 'noSpace') ? { session: withoutSpace + token } : Promise.reject(error)),
     );
-  }
-
-  async #begin(
-    person: Pick<NewSignIn, 'mayWrite' | 'name' | 'roles' | 'user'>,
-    peer: string,
-    link?: SignIn,
-  ): Promise<Admission> {
-    const { log, ttlMs } = this.#options;
-    const from = parseHostPort(peer)?.host ?? 'a socket';
-    const session = await this.#signIns.add({ ...person, kind: 'session', from, ttlMs }, link);
-    if (session === undefined) throw deadLink;
-    log.info('somebody has signed in to the dashboard', { name: person.name, from, with: link ? 'link' : 'password' });
-    return { session };
-  }
-
-  /** The stored hash has a salt, so the mark differs for a new user with the same name and password. */
-  #passwordMark(name: string): string {
-    return hash('sha256', this.#options.node.users.find(name)?.password ?? '');
   }
 }

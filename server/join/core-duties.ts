@@ -16,7 +16,7 @@ import { authorityRecord, coreRecords, expulsionRecord } from '../../registry/re
 import type { CoreNode } from '../node/core-node.ts';
 import { joinPeer } from '../service/fleet-calls.ts';
 import type { CoreParts } from './core-admission.ts';
-import { Entrance } from './entrance.ts';
+import { Entrance, type EntranceParts } from './entrance.ts';
 import type { HostConnections } from './host-connections.ts';
 import { JoinView } from './join-view.ts';
 import { linkRounds, linksEveryMs } from './links.ts';
@@ -35,6 +35,7 @@ const usualRetry = { minMs: upkeepEveryMs, maxMs: 1_000 } as const;
 export interface CoreDutiesOptions
   extends JoinEnvironment,
     Pick<UpkeepParts, 'identity' | 'firstTokens' | 'certificateLifeMs' | 'given' | 'foreignPrefixes'>,
+    Pick<EntranceParts, 'logins'>,
     Pick<CoreParts, 'learnersMax' | 'isConnected' | 'responds'> {
   readonly node: CoreNode;
   readonly connections: HostConnections;

@@ -23,6 +23,7 @@ import { CoreAdmission, type CoreParts } from './core-admission.ts';
 import { answerHost, answerLeaving, answerReader, type HostParts } from './host-admission.ts';
 import { grantServices } from './host-role.ts';
 import { coreRequest, hostRequest, readerRequest, rightsRequest } from './join-requests.ts';
+import type { Logins } from './logins.ts';
 
 /** Further callers come back later, so that a fleet that joins leaves room for other work. */
 const requestsMax = 128;
@@ -35,6 +36,7 @@ type Fields = Readonly<Record<string, unknown>>;
 export interface EntranceParts extends HostParts, Omit<CoreParts, 'node'> {
   readonly node: HostParts['node'] & CoreParts['node'];
   readonly limitList?: LimitList | undefined;
+  readonly logins: Pick<Logins, 'logIn' | 'logOut'>;
   /** Whether this node and its cluster agree about the CA. */
   readonly isSettled: () => boolean;
 }
@@ -52,6 +54,8 @@ export const machinePaths = [
   joinPaths.leave,
   joinPaths.reader,
   joinPaths.core,
+  joinPaths.login,
+  joinPaths.logout,
 ] as const;
 export type MachinePath = (typeof machinePaths)[number];
 
@@ -131,6 +135,10 @@ export class Entrance {
         return answerReader(parts, { ...readerRequest(fields), ...caller });
       case joinPaths.core:
         return this.#cores.answer({ ...coreRequest(fields), ...caller });
+      case joinPaths.login:
+        return parts.logins.logIn(fields.secret, publicKey, caller.from);
+      case joinPaths.logout:
+        return parts.logins.logOut(publicKey);
     }
   }
 

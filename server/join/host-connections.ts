@@ -4,6 +4,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { agentUser } from '../../access/etcd-roles/wanted-access.ts';
 import type { JoinStore } from '../../access/join/join-store.ts';
+import { loginMark } from '../../access/sign-on/login-user.ts';
 import { keyDigest } from '../../access/trust/authority.ts';
 import type { FollowedKeys } from '../../common/client/watch/follow-keys.ts';
 import type { Mirror } from '../../common/client/watch/mirror.ts';
@@ -13,19 +14,16 @@ import { commonNameOf } from '../../common/tls/certificate-rules.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { type HostRecord, hostRecords } from '../../registry/records/access/join-records.ts';
 import { HandMadeUses } from './hand-made-uses.ts';
+import { type Connection, LoginConnections } from './login-connections.ts';
 
 /** The organization in the certificates that count only while their key is recorded. */
 export const joinedHostMark = 'rollcall joined host';
-
-interface Connection {
-  destroy(): void;
-  once(event: 'close', listener: () => void): void;
-}
 
 export class HostConnections {
   /** Undefined until the node is open; nobody connects before. */
   store: JoinStore | undefined;
   readonly handMade = new HandMadeUses();
+  readonly logins = new LoginConnections();
   /** By node: the digest of the key of each connection. */
   readonly #open = new Map<string, Map<Connection, string>>();
 
@@ -35,8 +33,9 @@ export class HostConnections {
     address: string,
     socket: Connection,
   ): Promise<string | undefined> | undefined => {
-    if (!certificate.subject.split('\n').includes(`O=${joinedHostMark}`))
-      return void this.handMade.connected(certificate, address, socket);
+    const subject = certificate.subject.split('\n');
+    if (subject.includes(`O=${loginMark}`)) return this.logins.objection(certificate, socket);
+    if (!subject.includes(`O=${joinedHostMark}`)) return void this.handMade.connected(certificate, address, socket);
     const node = (commonNameOf(certificate) ?? '').slice(agentUser('').length);
     const key = keyDigest(certificate.publicKey);
     // First, so that a removal during the read is not missed.

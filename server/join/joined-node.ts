@@ -5,7 +5,9 @@ import type { TLSSocket } from 'node:tls';
 import type { JoinStore } from '../../access/join/join-store.ts';
 import { dropLeftEndpoints, leftEndpointsEveryMs, type Silences } from '../../access/join/left-endpoints.ts';
 import type { JoinEnvironment } from '../../access/trust/join-exchange.ts';
+import { joinedEndpoints } from '../../access/trust/join-records.ts';
 import { joinPaths } from '../../access/trust/join-routes.ts';
+import { formatToken } from '../../access/trust/join-token.ts';
 import { endpointUrl } from '../../access/trust/machine-files.ts';
 import { serverFacts } from '../../common/client/server-facts.ts';
 import { formatHostPort } from '../../common/config/host-port.ts';
@@ -33,6 +35,7 @@ import { type Entrance, machinePaths } from './entrance.ts';
 import { GuestAccess } from './guest-access.ts';
 import type { HostConnections } from './host-connections.ts';
 import { startKeeperThread } from './keeper-thread.ts';
+import { Logins } from './logins.ts';
 import { offerToOwnHost } from './own-host.ts';
 
 export interface JoinedNodeOptions extends EnteredCluster, JoinEnvironment {
@@ -50,6 +53,8 @@ export interface JoinedNode {
   /** For clients without a certificate. */
   readonly routes: Routes;
   readonly guests: GuestAccess;
+  /** The text for `rollcall login` that has this secret. */
+  readonly loginCode: (secret: string) => string;
   /** Resolves when this node votes, and others can join through it. */
   readonly ready: Promise<void>;
   /** Resolves with the reason if this node cannot be part of its cluster. */
@@ -71,9 +76,14 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
     onFailure = resolve;
   });
   const advertisedUrl = config.advertisePeerUrls[0]!;
+  const foreignPrefixes = config.foreignLayouts.map(({ prefix }) => prefix);
+  const endpoints = (): string[] =>
+    joinedEndpoints(node.membership.members, (id) => duties.view.records.coreOf(id) !== undefined);
+  const logins = new Logins({ ...options, connections: options.connections.logins, endpoints, foreignPrefixes });
   const duties = openCoreDuties({
     ...options,
-    foreignPrefixes: config.foreignLayouts.map(({ prefix }) => prefix),
+    foreignPrefixes,
+    logins,
     learnersMax: config.node.learnersMax,
     responds: async (url) => (await serverFacts(url, tls)).clockMs !== undefined,
     onSettled() {
@@ -83,7 +93,10 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
       keeper = startKeeperThread({ name, endpoint: ownUrl(config), advertisedUrl, files }, options);
       void offerToken(options, duties.store).then(onReady);
     },
-    onRecords: () => guests.changed(),
+    onRecords() {
+      guests.changed();
+      logins.review();
+    },
     onFailure,
   });
   const reach = asCoreNode(options.probeLeftPort, { advertisedUrl, clock, network: hostNetwork });
@@ -112,10 +125,15 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
   return {
     routes: joinRoutes(duties.entrance, bodies),
     guests,
+    loginCode(secret) {
+      const [{ cluster }, authority] = [identity.state.authority, identity.signer.digest];
+      return formatToken({ kind: 'host', isLogin: true, cluster, authority, secret, endpoints: endpoints() });
+    },
     ready,
     failed,
     async close() {
       bodies.close();
+      logins.close();
       void leftPlaces.stop();
       await duties.close();
       await keeper?.close();

@@ -41,7 +41,7 @@ export interface CoreNode extends Omit<NodeService, 'stop'>, Pick<State, 'store'
   readonly hasUsers: boolean;
   /** Calls `listener` after every change of `hasUsers`, and of users and roles. */
   onUsersChange(listener: () => void): void;
-  readonly users: Pick<AuthStore, 'find' | 'rangesOf'>;
+  readonly users: Pick<AuthStore, 'find' | 'rangesOf' | 'userNames'>;
   readonly raft: Raft;
   readonly replica: Replica;
   readonly watches: WatchHub;

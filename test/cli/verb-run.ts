@@ -6,6 +6,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { PassThrough } from 'node:stream';
 import type { ExecutionContext } from 'ava';
 import { fetchKeys } from '../../access/login/fetch-keys.ts';
+import { openProvider } from '../../access/sign-on/provider.ts';
 import { exchange } from '../../access/trust/join-exchange.ts';
 import { remoteAccess } from '../../access/trust/remote-access.ts';
 import { openLocalAgent } from '../../cli/local-agent.ts';
@@ -77,6 +78,7 @@ export function recordedEnvironment(options: VerbOptions = {}, input = new PassT
     openClient: networkClient,
     remoteAccess,
     fetchKeys,
+    openProvider,
     exchange,
     readFile: (path) => {
       if (path !== hostSettingsPath) return readUserText(path);

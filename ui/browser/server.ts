@@ -74,15 +74,21 @@ export async function askJson<T>(path: string, signal?: AbortSignal): Promise<T>
   return (await (await ask(path, signal === undefined ? {} : { signal })).json()) as T;
 }
 
-/** Exchanges a link's secret, or a name and a password, for a session. Rejects if they are wrong. */
-export async function signIn(proof: Readonly<Record<string, string>>): Promise<void> {
-  const response = await fetch('session', { method: 'POST', headers: ownPage, body: JSON.stringify(proof) });
+/** One step of a sign-in, without credentials. */
+export async function post<T>(path: string, fields: Readonly<Record<string, string>>): Promise<T> {
+  const response = await fetch(path, { method: 'POST', headers: ownPage, body: JSON.stringify(fields) });
   if (!response.ok) {
     const { message } = await errorOf(response);
     throw new Error(response.status < 500 ? message : `${message}; signing in needs a majority of the core nodes`);
   }
+  return (await response.json()) as T;
+}
+
+/** Exchanges a link's secret, a name and a password, or the code of a provider for a session. Rejects if they are wrong. */
+export async function signIn(proof: Readonly<Record<string, string>>, path = 'session'): Promise<void> {
+  const { session } = await post<{ readonly session: string }>(path, proof);
   storeToken('');
-  localStorage.setItem(sessionKey, ((await response.json()) as { readonly session: string }).session);
+  localStorage.setItem(sessionKey, session);
 }
 
 /** Rejects if the cluster cannot end the session. The browser has then forgotten it nevertheless. */

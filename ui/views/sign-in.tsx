@@ -1,11 +1,14 @@
 // Asks for what the server needs: a token on an agent, a user on a core node with authentication.
 
 import type { JSX } from 'preact';
-import { useEffect, useRef } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import type { LoginCode, SignOnOffer } from '../../dashboard/messages.ts';
 import { connectAgain } from '../browser/follow.ts';
-import { hasToken, signIn, signOut, storeToken } from '../browser/server.ts';
+import { ask, askJson, hasToken, signIn, signOut, storeToken } from '../browser/server.ts';
+import { leaveForProvider } from '../browser/sign-on.ts';
 import { connection, hasUsers, hello, signInProblem, wantsSignIn } from '../browser/state.ts';
 import { line, short } from '../model/shown-text.ts';
+import { Command } from './command.tsx';
 
 const hasNoTokens = /has no tokens/;
 /** The server only says that it got no token. */
@@ -43,6 +46,7 @@ export function SignIn() {
     <form ref={form} class="sign-in" onSubmit={(event) => void submit(event)}>
       {hasUsers.value ? (
         <>
+          <SignOnButton />
           <label>
             User
             <input name="name" autocomplete="username" required />
@@ -80,6 +84,45 @@ export function SignIn() {
   );
 }
 
+const showProblem = (error: Error): void => {
+  signInProblem.value = error.message;
+};
+
+function SignOnButton(): JSX.Element | null {
+  const [{ provider }, setOffer] = useState<SignOnOffer>({});
+  // Without an answer, the other ways remain.
+  useEffect(() => void askJson<SignOnOffer>('data/sign-on').then(setOffer, () => {}), []);
+  return provider === undefined ? null : (
+    <button type="button" onClick={() => void leaveForProvider().catch(showProblem)}>
+      Sign in with {short(provider, 40)}
+    </button>
+  );
+}
+
+/** Each click gets a new code. */
+function CommandLine(): JSX.Element {
+  const [command, setCommand] = useState('');
+  const getCode = async (): Promise<void> => {
+    if (command !== '') return setCommand('');
+    setCommand(((await (await ask('session/code', { method: 'POST' })).json()) as LoginCode).command);
+  };
+  return (
+    <>
+      <button type="button" aria-expanded={command !== ''} onClick={() => void getCode().catch(showProblem)}>
+        Command line
+      </button>
+      {command === '' ? null : (
+        <div class="login-code">
+          <Command text={command} />
+          <small>
+            It works once, within five minutes. Your commands then have your rights until you sign out here.
+          </small>
+        </div>
+      )}
+    </>
+  );
+}
+
 /** Who is signed in, and the way in or out. */
 export function Account(): JSX.Element | null {
   const known = hello.value;
@@ -105,12 +148,13 @@ export function Account(): JSX.Element | null {
     ) : null;
   }
   return (
-    <p class="account">
+    <div class="account">
       <bdi>{short(known.person ?? '', 24)}</bdi>
       {known.mayWrite ? '' : ' (reader)'}{' '}
+      {known.role === 'server' && known.person !== undefined ? <CommandLine /> : null}
       <button type="button" onClick={leave}>
         Sign out
       </button>
-    </p>
+    </div>
   );
 }

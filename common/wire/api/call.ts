@@ -19,7 +19,9 @@ export interface Call {
   /** The user for whom a core node makes this call to itself. No transport sets it. */
   readonly localUser?: string | undefined;
   /** Who has asked the dashboard for such a call, for limits and the audit log. */
-  readonly person?: { readonly name: string; readonly isLink: true | undefined } | undefined;
+  readonly person?:
+    | { readonly name: string; readonly isLink: true | undefined; readonly subject?: string | undefined }
+    | undefined;
   /** How many unary calls its connection has in progress; undefined if that is not known. */
   readonly concurrentCalls?: number | undefined;
   /** Whether a client may repeat the call, if the caller knows better than the client's rule for its method. */

@@ -23,7 +23,7 @@ function open() {
 test('of two browsers that use one link at once, one gets a session', async (t) => {
   const { store } = open();
   const found = await store.find(await store.add(link));
-  const secrets = await Promise.all([1, 2].map(() => store.add({ ...link, kind: 'session' }, found)));
+  const secrets = await Promise.all([1, 2].map(() => store.add({ ...link, kind: 'session' }, { link: found })));
   t.is(secrets.filter(Boolean).length, 1);
   t.deepEqual(
     (await store.list()).map(({ kind }) => kind),
@@ -61,7 +61,7 @@ test('leaked links are refused, but a link can still be used, and a user can sig
   for (let at = 1; at < signInsMax; at++) etcd.put(signInRecords.key(at), value);
   etcd.put(`${signInRecords.prefix}broken`, '{');
   await t.throwsAsync(store.add(link), { message: /rollcall dashboard revoke/ });
-  t.truthy(await store.add({ ...link, kind: 'session' }, found));
+  t.truthy(await store.add({ ...link, kind: 'session' }, { link: found }));
   t.truthy(await store.add(sessionOf('ben')));
   t.is(store.limit(() => signInsMax).largestHolder(), `links, for ${link.name}`);
 });

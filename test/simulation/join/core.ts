@@ -125,6 +125,7 @@ export class SimCore extends Machine {
       identity,
       connections: this.connections,
       firstTokens: [],
+      logins: { logIn: () => Promise.reject(new Error('nobody logs in')), logOut: async () => ({}) },
       certificateLifeMs: undefined,
       given: { initDir: '', replaceCa: false },
       foreignPrefixes: [],

@@ -1,0 +1,102 @@
+// `login` and `logout`: a certificate for the command line that lasts as long as a session of the dashboard.
+// ../profile.ts makes other commands use it.
+
+import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
+import * as v from 'valibot';
+import { namedRole } from '../../access/etcd-roles/people-roles.ts';
+import { askCluster, type Question } from '../../access/trust/join-client.ts';
+import { joinPaths, loginAnswerSchema } from '../../access/trust/join-routes.ts';
+import { parseToken } from '../../access/trust/join-token.ts';
+import { endpointsOf, endpointUrl } from '../../access/trust/machine-files.ts';
+import { silentLogger } from '../../common/log.ts';
+import { printableLine } from '../../common/printable-text.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import { badArgs, failure } from '../exit-error.ts';
+import { timeText } from '../format/wall-time.ts';
+import { type LoginFiles, loginFiles, profileText, readProfile } from '../profile.ts';
+import type { Session } from '../session.ts';
+import { removeFile, writeSecretFile } from '../settings/secret-files.ts';
+import { defineVerb, noOptions, type Verb } from '../verb.ts';
+
+const login = defineVerb({
+  name: 'login',
+  usage: 'CODE',
+  summary: 'gives your commands the rights of your session of the dashboard, for as long as that lasts',
+  details:
+    'The dashboard of a core node shows this command under "Command line". The code works once, within five minutes.\n' +
+    'Later commands need no flags. Give --endpoints if this machine reaches the core nodes at other addresses.',
+  options: noOptions,
+  async run({ args, given, session }) {
+    if (args.length !== 1) throw badArgs('login needs the code that the dashboard shows under "Command line"');
+    const code = parseToken(args[0]!, { isLogin: true });
+    if ('problem' in code) throw badArgs(`the code ${code.problem}`);
+    const files = filesOf(session);
+    const own = given.has('endpoints')
+      ? session.global.endpoints.map((it) => it.replace(/^https:\/\/|\/$/g, ''))
+      : undefined;
+    const key = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey;
+    const question = { endpoints: own ?? code.endpoints, trust: code, key, path: joinPaths.login };
+    const answer = await ask(session, { ...question, body: { secret: code.secret }, answer: loginAnswerSchema }).catch(
+      (error: unknown) => Promise.reject(failure(`cannot log in: ${messageOf(error)}`)),
+    );
+    await endLogin(session, files).catch((error: unknown) =>
+      session.out.complain(`Warning: your last login lasts until its session ends: ${messageOf(error)}`),
+    );
+    const endpoints = (own ?? answer.endpoints).map(endpointUrl);
+    const { cacert, cert, key: keyFile } = files;
+    await writeSecretFile(cacert, answer.trusted);
+    await writeSecretFile(cert, answer.certificate);
+    await writeSecretFile(keyFile, String(key.export({ type: 'pkcs8', format: 'pem' })));
+    await writeSecretFile(
+      files.profile,
+      profileText(Object.entries({ endpoints: endpoints.join(), cacert, cert, key: keyFile })),
+    );
+    const { expiresMs: expires, name } = answer;
+    const roles = answer.roles.map((role) => namedRole(role) ?? role);
+    const text = `logged in as ${name} (${roles.join(', ') || 'no role'}) until ${timeText(expires)}`;
+    session.out.write(`${printableLine(text)}\n`, { name, roles, expires, endpoints, cacert, cert, key: keyFile });
+    if (session.env.ROLLCALL_ENDPOINTS)
+      session.out.complain('Warning: commands ignore the login while ROLLCALL_ENDPOINTS is set');
+    return 0;
+  },
+});
+
+const logout = defineVerb({
+  name: 'logout',
+  usage: '',
+  summary: 'ends the login of "rollcall login", and deletes its files',
+  options: noOptions,
+  async run({ args, session }) {
+    if (args.length > 0) throw badArgs('logout takes no arguments');
+    const files = filesOf(session);
+    const problem = await endLogin(session, files).then(() => undefined, messageOf);
+    const [loggedOut] = await Promise.all([files.profile, files.key, files.cert, files.cacert].map(removeFile));
+    if (problem !== undefined)
+      throw failure(
+        `the files are deleted, but the cluster has the login until you sign out of the dashboard: ${problem}`,
+      );
+    session.out.write(loggedOut ? 'logged out\n' : 'you are not logged in\n', { loggedOut });
+    return 0;
+  },
+});
+
+export const loginVerbs: readonly Verb[] = [login, logout].map((verb) => ({ ...verb, isOffline: true }));
+
+function filesOf({ env }: Session): LoginFiles {
+  const files = loginFiles(env);
+  if (files === undefined) throw failure('neither XDG_CONFIG_HOME nor HOME is an absolute path');
+  return files;
+}
+
+/** Resolves also if there is none. */
+async function endLogin(session: Session, files: LoginFiles): Promise<void> {
+  const urls = readProfile(files.profile, session.readFile)?.get('endpoints') as readonly string[] | undefined;
+  if (urls === undefined) return;
+  const key: KeyObject = createPrivateKey(session.readFile(files.key));
+  const question = { endpoints: endpointsOf(urls), trust: session.readFile(files.cacert), key, path: joinPaths.logout };
+  await ask(session, { ...question, body: {}, answer: v.object({}) });
+}
+
+function ask<Answer>({ clock, exchange, random }: Session, question: Question<Answer>): Promise<Answer> {
+  return askCluster(question, { clock, exchange, random, log: silentLogger });
+}
