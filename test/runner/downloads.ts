@@ -4,6 +4,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Architecture, Parts } from '../../deploy/package/parts.ts';
+import { keycloakHome, keycloakTools } from '../access/sign-on/keycloak-download.ts';
 import { examples, offlinePackages } from '../docs/example-packages.ts';
 import { debianRoot, offlineNpm, windowsNode } from '../harness/download-cache.ts';
 import { pathOf } from '../harness/installed.ts';
@@ -66,6 +67,7 @@ const downloads: readonly Download[] = [
   row('the disk of Debian 13', /^machines\/debian-13$/, hasGuests, () => imageOf(debian13)),
   row('the disk of Debian 14', /^machines\/debian-14$/, hasGuests, () => imageOf(debian14)),
   row('the disk like RHEL', /^machines\/like-rhel$/, hasGuests, () => imageOf(likeRhel)),
+  row('Keycloak', /^access\/sign-on\/keycloak/, keycloakTools.every(pathOf), keycloakHome),
   xdsRow('the gRPC client in Go', /^proxy\/xds\/(go|libraries|every-client)\b/, 'go'),
   xdsRow('the gRPC client in Java', /^proxy\/xds\/(java|libraries|every-client)\b/, 'java'),
   xdsRow('the gRPC client in Python', /^proxy\/xds\/(python|libraries|every-client)\b/, 'python'),
