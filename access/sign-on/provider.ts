@@ -72,6 +72,7 @@ export function openProvider(settings: SignOnRecord, clock: Clock): Provider {
           },
         );
         const claims = tokens.claims()!;
+        if ((claims.azp ?? settings.clientId) !== settings.clientId) throw new Error('its "azp" names another client');
         const hasGroups = groupsIn(claims, settings.groupsClaim) !== undefined;
         if ((hasGroups && claims.email) || !config.serverMetadata().userinfo_endpoint) return claims;
         const more = library.fetchUserInfo(config, tokens.access_token, claims.sub);
@@ -98,7 +99,14 @@ async function discover(library: Library, settings: SignOnRecord, fetch: CustomF
     library.enableNonRepudiationChecks,
     ...(issuer.protocol === 'http:' ? [library.allowInsecureRequests] : []),
   ];
-  return library.discovery(issuer, clientId, undefined, authenticate, { [library.customFetch]: fetch, execute });
+  const config = await library.discovery(issuer, clientId, undefined, authenticate, {
+    [library.customFetch]: fetch,
+    execute,
+  });
+  // The library makes exceptions, with which the shared issuers of Microsoft would admit every tenant.
+  const claimed = config.serverMetadata().issuer;
+  if (claimed !== settings.issuer) throw new Error(`it calls itself ${claimed}`);
+  return config;
 }
 
 async function check(library: Library, config: Configuration, { urls }: SignOnRecord): Promise<void> {

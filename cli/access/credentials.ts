@@ -32,6 +32,7 @@ export interface Credential {
     | 'certificate'
     | 'link'
     | 'session'
+    | 'sign-on'
     | 'login'
     | 'group'
     | 'ACL token'
@@ -42,6 +43,8 @@ export interface Credential {
     | 'join token';
   readonly id: string;
   readonly rights: readonly string[];
+  /** The provider's `sub`, if it comes from a single sign-on. The person may have chosen `holder`. */
+  readonly subject?: string | undefined;
   /** Wall-clock ms. Undefined for never. */
   readonly expires?: number | undefined;
   /** Ends it. If others may depend on it, this is instead the command that does. */
@@ -75,7 +78,12 @@ export async function readCredentials(session: Session, name?: string): Promise<
     const end = typeof owner?.end === 'string' ? 'rollcall cert rotate' : async (): Promise<void> => {};
     if (owner) found.push({ ...owner, kind: 'certificate', id, expires, end });
   }
-  return [...found, ...others.filter(({ holder }) => holder === (name ?? holder)), ...(await ofTokens(session, name))];
+  // A person of the provider may have had another name, or another spelling.
+  const subjects = others.flatMap(
+    ({ holder, subject }) => (holder.toLowerCase() === name?.toLowerCase() && subject) || [],
+  );
+  const own = others.filter(({ holder, subject = '' }) => holder === (name ?? holder) || subjects.includes(subject));
+  return [...found, ...own, ...(await ofTokens(session, name))];
 }
 
 async function ofUser(session: Session, { holder, user }: Record<'holder' | 'user', string>): Promise<Credential> {
@@ -103,17 +111,12 @@ async function ofSignIns(session: Session, users: readonly string[]): Promise<Cr
       name: holder,
       roles: rights = [mayWrite ? 'write' : 'read'],
     } = each;
+    const shared = { holder, rights, expires, subject: each.signOn?.subject };
     const own = logins.filter((login) => login.session === id);
+    const end = (): Promise<void> => asRoot(signIns(session).end(each));
     return [
-      {
-        holder,
-        kind: kind === 'link' ? kind : 'session',
-        id,
-        rights,
-        expires,
-        end: () => asRoot(signIns(session).end(each)),
-      },
-      ...own.map(({ name }) => ({ holder, kind: 'login', id: name, rights, expires, end: deletion(name) }) as const),
+      { ...shared, kind: kind === 'link' ? kind : each.signOn ? 'sign-on' : 'session', id, end },
+      ...own.map(({ name }) => ({ ...shared, kind: 'login', id: name, end: deletion(name) }) as const),
     ];
   });
 }

@@ -31,6 +31,11 @@ const login = defineVerb({
     const code = parseToken(args[0]!, { isLogin: true });
     if ('problem' in code) throw badArgs(`the code ${code.problem}`);
     const files = filesOf(session);
+    // The code is not used up for a login that cannot be saved.
+    await writeSecretFile(`${files.profile}.new`, '').then(
+      () => removeFile(`${files.profile}.new`),
+      (error: unknown) => Promise.reject(failure(`${messageOf(error)}; XDG_CONFIG_HOME can name another directory`)),
+    );
     const own = given.has('endpoints')
       ? session.global.endpoints.map((it) => it.replace(/^https:\/\/|\/$/g, ''))
       : undefined;

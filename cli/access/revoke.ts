@@ -32,7 +32,10 @@ export const accessRevoke: Verb = defineVerb({
 });
 
 async function endAll(session: Session, name: string): Promise<number> {
-  const found = await readCredentials(session, name);
+  const all = await readCredentials(session, name);
+  // A person of the provider may have taken the name of somebody else.
+  const signedOn = all.filter(({ subject }) => subject !== undefined);
+  const found = signedOn.length > 0 ? signedOn : all;
   if (found.length === 0) {
     const advice = 'a sync is called NAME.sync, and "consul acl token delete" on its host ends the token of a login';
     throw refusal(`the cluster knows no credential of ${name}; see "rollcall access list"; ${advice}`);
@@ -43,7 +46,6 @@ async function endAll(session: Session, name: string): Promise<number> {
       `a person and a host have the name ${name}: use "user delete" and "dashboard revoke", or "node forget"`,
     );
   }
-  const isSignedOn = (await readSignIns(session)).some((it) => it.name === name && it.signOn !== undefined);
   const seen = new Set<string>();
   let isComplete = true;
   const endEach = async (credentials: readonly Credential[]): Promise<void> => {
@@ -59,7 +61,11 @@ async function endAll(session: Session, name: string): Promise<number> {
   await endEach(found);
   // A link may have become a session meanwhile.
   if (found.some(({ kind }) => kind === 'link')) await endEach(await readCredentials(session, name));
-  if (isSignedOn) session.out.complain(printableLine(`${name} can sign in again, unless the provider prevents that.`));
+  if (signedOn.length > 0) session.out.complain(`${name} can sign in again, unless the provider prevents that.`);
+  if (found.length < all.length)
+    throw refusal(
+      `${name} has further credentials, which may be somebody else's: "rollcall access list" shows them, and this command ends them if you repeat it`,
+    );
   return isComplete ? 0 : exitCodes.error;
 }
 

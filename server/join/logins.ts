@@ -132,7 +132,7 @@ export class Logins {
 
   /** Resolves with the time until the next session with a login expires. */
   async #endOld(): Promise<number | undefined> {
-    const { clock, node } = this.#options;
+    const { clock } = this.#options;
     this.#sweep.rest(sweepRestMs);
     const logins = this.#logins();
     if (logins.length === 0) return undefined;
@@ -140,12 +140,22 @@ export class Logins {
     let endMs = Number.POSITIVE_INFINITY;
     for (const login of logins) {
       const session = sessions.get(login.session);
-      const allowed = session?.user && node.users.find(session.user.name)?.roles;
-      const hasMore = allowed && node.users.find(login.name)?.roles.some((role) => !allowed.includes(role));
-      if (session === undefined || hasMore) await this.#delete(login);
-      else endMs = Math.min(endMs, session.expiresMs);
+      if (session === undefined) await this.#delete(login);
+      else if (session.user !== undefined) await this.#copyRoles(session.user.name, login.name);
+      endMs = Math.min(endMs, session?.expiresMs ?? endMs);
     }
     return Math.min(60_000, endMs - clock.wallMs());
+  }
+
+  /** Other members do the same, and it never creates a user. */
+  async #copyRoles(person: string, name: string): Promise<void> {
+    const { service, users } = this.#options.node;
+    const [wanted = [], held = []] = [users.find(person)?.roles, users.find(name)?.roles];
+    const raced = ['userNotFound', 'roleNotFound', 'roleNotGranted'] as const;
+    for (const role of held.filter((each) => !wanted.includes(each)))
+      await unless(raced, () => service.userRevokeRole({ name, role }, ownCall()));
+    for (const role of wanted.filter((each) => !held.includes(each)))
+      await unless(raced, () => service.userGrantRole({ user: name, role }, ownCall()));
   }
 
   async #delete({ name }: LoginUser): Promise<void> {

@@ -95,7 +95,7 @@ withTools('chromium', 'openssl')(
       await core.run('put', '/rollcall/services/db/b', '127.0.0.1:81');
       return watch.output().includes('db/b');
     });
-    t.regex(await core.run('access', 'revoke', 'anna@example.com'), /ended the session .*\nended the login /);
+    t.regex(await core.run('access', 'revoke', 'anna@example.com'), /ended the sign-on .*\nended the login /);
     await core.run('put', '/rollcall/services/db/late', '127.0.0.1:82');
     await eventually(
       () => `the end of the watch: ${watch.output()}`,

@@ -82,6 +82,7 @@ test.serial('a sign-on fails unless all of it is right, and its name gives no ri
     [/"iss"/, { iss: 'https://other.example' }],
     [/"aud"/, { aud: 'other' }],
     [/"azp"|"aud"/, { aud: [client.id, 'other'], azp: 'other' }],
+    [/"azp"/, { azp: 'other' }],
     [/"nonce"/, { nonce: 'other' }],
     [/"nonce"/, { nonce: undefined }],
     [/"exp"/, { exp: Math.floor(Date.now() / 1000) - 120 }],
@@ -107,7 +108,12 @@ test.serial('a sign-on fails unless all of it is right, and its name gives no ri
   const key = `key?key=${Buffer.from('/rollcall-join/sign-on').toString('base64url')}`;
   t.deepEqual([await statusOf(core, session), await statusOf(core, session, key)], [200, 403]);
   await t.throwsAsync(core.run('access', 'grant', '--group=team', 'root'), { message: /expected viewer/ });
-  for (const other of [`${issuer}/other`, `${issuer}/.well-known/openid-configuration`, 'http://127.example.com'])
+  for (const other of [
+    `${issuer}/`,
+    `${issuer}/other`,
+    `${issuer}/.well-known/openid-configuration`,
+    'http://127.example.com',
+  ])
     await t.throwsAsync(setProvider(t, core, other), { message: /calls itself|issuer/ });
   t.is(await statusOf(core, session), 200);
 
@@ -125,11 +131,19 @@ test.serial('a login ends with its role, its group, its provider, its password o
   const byPassword = async () => (await post(cores[1], 'session', { name: 'cleo', password: 'secret' })).session;
   await core.run('user', 'add', 'cleo:secret');
   await core.run('access', 'grant', 'cleo', 'viewer', 'operator');
+  const cleo = await logIn(await byPassword());
+  await core.run('access', 'grant', 'cleo', 'editor:/a');
+  await eventually('a new role', async () => (await cleo.run('put /a 1')).code === 0);
+  await core.run('access', 'revoke', 'cleo', 'editor:/a');
+  await eventually('a lost role', async () => /permission denied/.test((await cleo.run('put /a 1')).stderr));
+  await cleo.must('logout');
+  for (const email of ['Cleo', 'former']) await finish(await proofFor({ email }));
+  await t.throwsAsync(core.run('access', 'revoke', 'cleo'), { message: /further credentials/ });
+  t.deepEqual((await core.run('access', 'list')).match(/sign-on|cleo +user/g)?.length, 1, 'only the user is left');
   const ends = [
     [signOn, 'access revoke --group team'],
     [signOn, 'dashboard revoke anna'],
     [signOn, 'sign-on remove'],
-    [byPassword, 'access revoke cleo operator'],
     [byPassword, 'user delete cleo'],
   ] as const;
   for (const [signIn, command] of ends) {
