@@ -19,7 +19,7 @@ import { readMeta } from './definitions/read-service.ts';
 import { dockerSocket } from './docker/docker-options.ts';
 import { ConsulUpstream } from './forward/consul-upstream.ts';
 import { forwardUrl } from './forward/forward-options.ts';
-import { type Identity, resolveIdentity } from './identity.ts';
+import { agentIdentity, type Identity } from './identity.ts';
 import type { AgentValues } from './options.ts';
 import { type WebhookSettings, webhookSettings } from './webhooks/webhooks.ts';
 
@@ -42,7 +42,7 @@ export function checkSettings(values: AgentValues): void {
   if (!wantsTls(values) && values.httpsAddr.length > 0)
     throw new UsageError('--https-addr needs --cert-file and --key-file');
   foreignLayoutsOf(values);
-  resolveIdentity({ node: values.node, address: values.advertise }, '--advertise');
+  agentIdentity(values);
   readNodeDetails(values);
   webhookSettings({ ...values, webhookSecretFile: '' });
 }
@@ -53,7 +53,7 @@ export function readSettings(values: AgentValues, environment: RoleEnvironment):
   const tls = wantsTls(values) ? { tls: readServerTls({ ...values, alpn: ['http/1.1'] }) } : {};
   const url = forwardUrl(values);
   return {
-    identity: resolveIdentity({ node: values.node, address: values.advertise }, '--advertise'),
+    identity: agentIdentity(values),
     datacenter: homeOf(values).datacenter,
     details: readNodeDetails(values),
     hooks: webhookSettings(values),

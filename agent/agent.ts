@@ -111,6 +111,7 @@ export class Agent implements AgentControl {
       },
     });
     hostAddress.onChange(() => {
+      problems.set('address', hostAddress.absence === undefined ? [] : [hostAddress.absence]);
       table.hostMoved();
       publisher.changed();
     });

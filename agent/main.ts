@@ -24,6 +24,7 @@ import { productVersion } from '../common/version.ts';
 import type { PreparedRole } from '../edge/shared-parts.ts';
 import { startRoles } from '../edge/start-roles.ts';
 import type { HostIntentions } from '../network/intentions/host-intentions.ts';
+import { readListeners } from '../network/intentions/real-listeners.ts';
 import { registryDefaults } from '../registry/catalog/registry-options.ts';
 import type { ProblemList } from '../registry/records/nodes/problem-list.ts';
 import { registerDiskMetrics, registerProbeMetrics } from './agent-metrics.ts';
@@ -42,6 +43,7 @@ import { apiDescriptors, type HttpListener, listenHttp, waitsLimit } from './lis
 import { ConsulFigures } from './monitoring/consul-figures.ts';
 import { type OpenedAgent, openAgent } from './open-agent.ts';
 import type { AgentValues } from './options.ts';
+import { watchListeners } from './publish/listener-watch.ts';
 import { udpPorts } from './publish/udp-ports.ts';
 import { healthReader } from './read-health.ts';
 import { RegistryReader } from './registry-reader.ts';
@@ -173,10 +175,12 @@ async function serve(setup: Setup): Promise<RunningRole> {
 /** The services of this host with their checks, as far as the data directory has them. */
 function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
   const { client, clock, closers, data, datacenter, identity, log, metrics, random, registry, sockets, values } = setup;
-  const { node } = identity;
+  const { node, selector } = identity;
+  if (selector?.isGuess)
+    log.warn(`write --advertise interface:${selector.text}, or a start without that interface reads it as a host name`);
   const hostAddress =
     identity.address === undefined
-      ? followHostAddress({ client, sockets, network: hostNetwork, clock, random, log, flag: '--advertise' })
+      ? followHostAddress({ client, sockets, network: hostNetwork, clock, random, log, selector, flag: '--advertise' })
       : chosenAddress(identity.address);
   closers.own(hostAddress);
   const late = new LateProbes(clock, log);
@@ -276,12 +280,21 @@ function keepFormerId(setup: Setup, { agent }: OpenedAgent): void {
   closers.add(() => void task.stop());
 }
 
-/** What only informs others: webhooks, and the warning of a wrong clock. */
-function startReports(setup: Setup, { agent }: OpenedAgent): void {
+/** What only informs others: webhooks, and the warnings of a wrong clock and of unreachable sockets. */
+function startReports(setup: Setup, { agent, hostAddress }: OpenedAgent): void {
   const { client, closers, data, hooks, identity, values } = setup;
   closers.add(
     startWebhooks(hooks, { ...setup, service: client, node: identity.node, store: data.deliveries, post: postJson }),
   );
+  const listening = watchListeners({
+    ...setup,
+    hostAddress,
+    services: () => agent.services(),
+    addresses: hostNetwork.addresses,
+    listeners: readListeners,
+    onResult: (problems) => agent.problems.set('listeners', problems),
+  });
+  closers.add(() => void listening.stop());
   const tls = readClientTls(values);
   closers.add(
     watchClock({

@@ -88,7 +88,7 @@ export const options = defineOptions({
   ),
   advertise: text(
     'ADDR',
-    'address to register for services that specify no address (default: the local IP address from which this host reaches the cluster)',
+    'address to register for services that specify no address; for an interface or a network, such as wg0 or 100.64.0.0/10, the agent waits for its address there and follows it (default: the local IP address from which this host reaches the cluster)',
   ),
   'advertise-wan': text(
     'ADDR',

@@ -16,13 +16,17 @@ interface HostParts extends RoleEnvironment {
   readonly callers: readonly CallerSetting[];
 }
 
-/** Throws a UsageError if the host declares callers, and cannot have any. */
+/** Throws a UsageError if the host has settings for intentions, and cannot take part in them. */
 export function intentionsOpener(values: HostValues, { joined, ...parts }: HostParts): EdgeProcess['openIntentions'] {
   if (joined === undefined && parts.callers.length > 0) {
     throw new UsageError(
       '--callers needs a host that has joined its cluster with --join, because its token must allow the names',
     );
   }
+  if (joined === undefined && values.callsVia.length > 0)
+    throw new UsageError(
+      '--calls-via needs a host that has joined its cluster with --join, because only that has a guard',
+    );
   if (joined === undefined || !values.agent) return undefined;
   return async (service, registry) => {
     const [machine, resolveCallers] = [await RealMachine.open(), callerResolver(parts.callers)];
@@ -34,6 +38,7 @@ export function intentionsOpener(values: HostValues, { joined, ...parts }: HostP
       machine,
       callers: await resolveCallers(),
       resolveCallers: hasNames ? resolveCallers : undefined,
+      callsVia: values.callsVia,
       guard: new GuardClient(values.guardSocket),
       dataDir: values.dataDir,
       disk: realDisk,

@@ -67,6 +67,10 @@ const shared = defineOptions({
     'NAME[=USER]',
     'names by which intentions know the callers on this machine: "billing=alice" is a Unix user, "batch=172.17.0.2" is an address on a network bridge, and "report" is the whole machine',
   ),
+  'calls-via': rowsIn('Intentions').list(
+    'INTERFACE',
+    'admit other machines to the ports of enforced services only from these network interfaces, such as wg0 of a VPN',
+  ),
   'guard-socket': {
     kind: 'string',
     default: defaultGuardSocket,

@@ -4,8 +4,11 @@
 import { JoinedHost } from '../access/join/joined-host.ts';
 import { exchange } from '../access/trust/join-exchange.ts';
 import { checkJoinValues } from '../access/trust/join-options.ts';
+import { agentIdentity } from '../agent/identity.ts';
 import * as agent from '../agent/main.ts';
 import type { Origin } from '../common/config/assignment.ts';
+import { selectAddress } from '../common/host/address-selector.ts';
+import { interfaceAddresses } from '../common/host/host-network.ts';
 import type { Closers } from '../common/runtime/closers.ts';
 import {
   type DnsNeighbor,
@@ -19,6 +22,7 @@ import * as dns from '../dns/main.ts';
 import type { PreparedRole, SharedParts } from '../edge/shared-parts.ts';
 import { startRoles } from '../edge/start-roles.ts';
 import { parseCallers } from '../network/intentions/callers.ts';
+import { checkCallsVia } from '../network/intentions/calls-via.ts';
 import { parseRange, type VirtualRange } from '../network/virtual/range.ts';
 import { Handover } from '../proxy/handover/handover.ts';
 import * as proxy from '../proxy/main.ts';
@@ -54,8 +58,7 @@ const parts: Readonly<Record<PartName, Part>> = {
   },
   dns: {
     check: (values) => dns.check(valuesOf('dns', values)),
-    prepare: (values, environment) =>
-      dns.prepare(valuesOf('dns', values), environment, valuesOf('agent', values).advertise),
+    prepare: (values, environment) => dns.prepare(valuesOf('dns', values), environment, advertisedAddress(values)),
   },
   proxy: {
     check: (values) => proxy.check(valuesOf('proxy', values)),
@@ -66,6 +69,12 @@ const parts: Readonly<Record<PartName, Part>> = {
     },
   },
 };
+
+function advertisedAddress(values: HostValues): () => string {
+  const own = valuesOf('agent', values);
+  const selector = values.agent ? agentIdentity(own).selector : undefined;
+  return () => (selector === undefined ? own.advertise : (selectAddress(selector, interfaceAddresses()).address ?? ''));
+}
 
 function partsOf(values: HostValues): readonly PartName[] {
   return (Object.keys(parts) as PartName[]).filter((name) => values[name]);
@@ -82,6 +91,8 @@ export function check(values: HostValues): void {
   checkJoinValues(values);
   virtualRangeOf(values);
   if (parseCallers(values.callers).length > 0 && !values.agent) throw new UsageError('--callers needs the agent');
+  checkCallsVia(values.callsVia);
+  if (values.callsVia.length > 0 && !values.agent) throw new UsageError('--calls-via needs the agent');
   if (values.xdsListen !== undefined && !values.proxy) throw new UsageError('--xds-listen needs the proxy');
   if (partsOf(values).length === 0) throw new UsageError('--agent, --dns and --proxy are all false: nothing would run');
   if (values.agent && withSlash(values.prefix) !== defaultPrefix) {

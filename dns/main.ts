@@ -72,8 +72,8 @@ export async function start(values: DnsValues, environment: RoleEnvironment): Pr
   return startRoles({ ...environment, values, roles });
 }
 
-/** `hostAddress` is the --advertise of an agent in this process. */
-export function prepare(values: DnsValues, environment: RoleEnvironment, hostAddress = ''): PreparedRole {
+/** `hostAddress` says what the --advertise of an agent in this process stands for now. */
+export function prepare(values: DnsValues, environment: RoleEnvironment, hostAddress = (): string => ''): PreparedRole {
   refuseOwnAddress(readSettings(values), hostNetwork.addresses());
   const reporter = { role: 'dns', node: ownNodeName() };
   return { reporter, enforcesAcls: true, start: (parts) => serve(parts, values, environment, hostAddress) };
@@ -91,7 +91,7 @@ export async function serve(
   }: Omit<SharedParts, 'client' | 'upstream'> & { readonly client: Service },
   values: DnsValues,
   environment: RoleEnvironment,
-  hostAddress = '',
+  hostAddress = (): string => '',
 ): Promise<RunningDns> {
   const { clock, log, random } = environment;
   const settings = readSettings(values);
@@ -169,7 +169,7 @@ export async function serve(
   // Costly answers may be sent for a moment after a change.
   registry.answer({ ttlSeconds: Math.floor(values.ttl / 1000) + outdatedMsMax / 1000 });
   const findNameServer = (): void => {
-    const addresses = ownNameServerAddresses(listen, hostNetwork, hostAddress);
+    const addresses = ownNameServerAddresses(listen, hostNetwork, hostAddress());
     if (addresses.length === 0 || addresses.join() === zone.nameServerAddresses.join()) return;
     for (const each of zone.all) each.nameServerAddresses = addresses;
     resolver.outdate();

@@ -93,6 +93,7 @@ export class Publisher {
     const { hostAddress, joined, table } = this.#options;
     // Its lease may seem to live for some more seconds.
     if (joined?.refusal !== undefined) return joined.refusal;
+    if (hostAddress.absence !== undefined) return hostAddress.absence;
     if (this.#registrar?.leaseId === undefined) return 'no lease: the cluster is not reachable';
     const keys = table.list().map(({ key }) => key);
     const homeless = keys.filter((key) => key === undefined).length;

@@ -26,8 +26,8 @@ const isAddress: Form = (entry) =>
 /** By the last word of a setting's name: the form of its value, or of each entry of its list. */
 const forms: readonly (readonly [words: string, form: Form])[] = [
   ['ENDPOINTS URLS ADDR LISTEN RANGE PROXY', (entry) => isAddress(entry) || isChoice(entry)],
-  ['ADDRESS ADVERTISE', (entry) => isAddress(entry) || isName(entry)],
-  ['NODE NAME ZONE DATACENTER DOMAIN', isName],
+  ['ADDRESS ADVERTISE', (entry) => isAddress(entry) || isName(entry.replace(/^interface:/, ''))],
+  ['NODE NAME ZONE DATACENTER DOMAIN VIA', isName],
   ['DIR', (entry) => /^[./]/.test(entry)],
   ['TIMEOUT INTERVAL TTL RETENTION', (entry) => parseDuration(entry, 'ms') !== undefined],
   ['BYTES', (entry) => parseSize(entry) !== undefined],

@@ -6,7 +6,12 @@ import type { Instance } from '../../registry/records/instances/instance.ts';
 import { keeperRecord } from '../../registry/records/keeper/keeper-keys.ts';
 import { scriptWords, type Wording } from '../../registry/records/names/wording.ts';
 import { deniedServices, type Node } from '../../registry/records/nodes/node.ts';
-import { clientProblemStart, parseLimitProblem, parseTaskProblem } from '../../registry/records/nodes/problem-list.ts';
+import {
+  clientProblemStart,
+  listensElsewhere,
+  parseLimitProblem,
+  parseTaskProblem,
+} from '../../registry/records/nodes/problem-list.ts';
 import { type PortProbes, refusalAdvice, refusalText } from '../explain/port-probes.ts';
 import type { UnreadableInstance } from '../reads/registry-read.ts';
 import { placeOf } from '../service/place.ts';
@@ -67,6 +72,8 @@ export function agentFindings(nodes: readonly Node[]): Finding[] {
 /** Undefined for a problem. */
 function adviceForWarning(text: string): string | undefined {
   if (text.includes(': has no effect: ')) return 'remove it on that host';
+  if (text.includes(listensElsewhere)) return 'let the program listen on the address that clients get, or on all';
+  if (text.startsWith('--advertise: ')) return 'start the VPN or the interface on that host';
   if (text.startsWith('NAT leads')) return 'if it is a container, start that host with --docker';
   if (text.includes('install the package conntrack')) return 'install it on that host';
   if (!text.startsWith('--docker-internal:')) return undefined;
@@ -84,6 +91,7 @@ function adviceFor(text: string, node: string): string {
     return 'delete the unused ones with "consul acl token delete" on that host, or set MaxTokenTTL';
   if (text.startsWith('container engine:')) return 'start the engine on that host, or correct --docker of the agent';
   if (text.startsWith('container')) return 'correct the labels or variables of the container';
+  if (text.startsWith('--calls-via: ')) return 'start the VPN on that host, or correct --calls-via or --advertise';
   if (text.startsWith('a restore')) return 'repeat the changes of that intention since the backup, and enforce it';
   if (text.startsWith('its guard is of')) return 'run "systemctl restart rollcall-guard" on that host';
   if (text.startsWith('its join token')) return 'restart that host with a token whose --services has these names';

@@ -105,8 +105,7 @@ export function ownAdmission(reviewed: ReviewedIntention, asker: Asker, nowMs: n
   const passes = admissionTest(records, service, intention);
   const own = visitors.find((it) => !passes(it));
   const others = refusedCallers(records, { ...reviewed, nowMs }).filter(
-    (it) =>
-      it.node === node && it.who !== own?.who && it.kind !== 'address' && it.kind !== 'aside' && it.kind !== 'overflow',
+    (it) => it.node === node && it.who !== own?.who && !['address', 'aside', 'outside', 'overflow'].includes(it.kind),
   );
   const refused = [...(own ? [own] : []), ...others.slice(0, othersMax)].map((it) => strangerOf(reviewed, it));
   const open = [...new Set([node, ...places.map((it) => it.node)])].filter(

@@ -1,6 +1,7 @@
 // `intention show`: whom the intention of a service allows and refuses, and how well it is enforced.
 
 import { printableLine } from '../../common/printable-text.ts';
+import { viaOf } from '../../network/intentions/review.ts';
 import type { DeclaredCaller } from '../../registry/records/intentions/guard-records.ts';
 import { columns, listed } from '../format/columns.ts';
 import { ageText } from '../format/wall-time.ts';
@@ -52,6 +53,7 @@ function shownOf({ instances, intention, problems, records, refused, service, un
       isGuarded: isProtected({ records, service }, it),
       isSkipped: intention.mode === 'enforce' && !it.isGuarded,
       guard: guardOf(records, it.node),
+      callsVia: viaOf(records, service, it.node)?.interfaces,
     })),
     refused,
     unconfirmed,
@@ -74,11 +76,14 @@ function textOf(
     ...networks.map((network) => [network, '-']),
   ];
   const unguarded = (isSkipped: boolean): string => (isSkipped ? 'NOT GUARDED, so readers skip it' : 'NOT GUARDED');
+  const hasVia = instances.some(({ callsVia }) => callsVia);
+  const header = ['INSTANCE', 'ADDRESS', 'NODE', 'GUARD', ...(hasVia ? ['CALLS VIA'] : [])];
   const guards = instances.map((it) => [
     it.id,
     placeOf(it),
     it.node,
     it.isGuarded ? it.guard : unguarded(it.isSkipped),
+    ...(hasVia ? [(it.guard !== 'open' && it.callsVia?.join(', ')) || 'any interface'] : []),
   ]);
   const refusals = refused.flatMap(({ advice, lastMs, seenBy, who }) => [
     `${who}, seen ${ageText(lastMs, nowMs) || 'now'} by ${listed(seenBy)}`,
@@ -88,7 +93,7 @@ function textOf(
   return [
     `${service}: mode ${mode}, which refuses ${isEnforced ? 'all who are not allowed' : 'nobody'}\n`,
     entries.length === 0 ? 'nobody is allowed\n' : columns(['ALLOWED', 'DECLARED BY'], entries),
-    guards.length === 0 ? 'no instance is registered\n' : columns(['INSTANCE', 'ADDRESS', 'NODE', 'GUARD'], guards),
+    guards.length === 0 ? 'no instance is registered\n' : columns(header, guards),
     refusals.length === 0 ? `${title} none has been reported\n` : section(title, refusals),
     ...(problems.length === 0 ? [] : [section('problems:', problems)]),
     ...(limits.length === 0 ? [] : [section('limits:', limits)]),

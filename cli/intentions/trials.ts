@@ -6,6 +6,7 @@ import { runBounded } from '../../common/runtime/tasks/run-bounded.ts';
 import { ownerAt } from '../../network/intentions/listeners.ts';
 import { RealMachine } from '../../network/intentions/real-machine.ts';
 import { nodesByAddress } from '../../network/intentions/refusals.ts';
+import { viaOf } from '../../network/intentions/review.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
 import { unguardedCheck } from '../../registry/records/intentions/intention.ts';
 import { admitsAsker, askerFor, nodeOf } from '../explain/own-admission.ts';
@@ -29,17 +30,30 @@ type Row = Outcome & Pick<Instance, 'address' | 'id' | 'node' | 'port'>;
 
 export const differs = ({ expected, observed }: Outcome): boolean => observed !== undefined && observed !== expected;
 
-/** One row for each port of each instance. With `only`, just those with that expectation. */
+/** The other addresses at which the machine of an instance must refuse everybody, because of its `--calls-via`. */
+function outsideAddresses({ intention, records, service }: Facts, { address, node, port }: Row): readonly string[] {
+  const outside = intention.mode === 'enforce' ? (viaOf(records, service, node)?.outside ?? []) : [];
+  const places = records.places.filter((it) => it.service === service && it.node === node && it.port === port);
+  return outside.filter((other) => other !== address && places.some((it) => it.address === other));
+}
+
+/** One row for each port of each instance, and for each of its `outsideAddresses`. With `only`, just those with that expectation. */
 export async function tryInstances(session: Session, facts: Facts, only?: Outcome['expected']): Promise<Row[]> {
   const reviewed = { ...facts, owners: nodesByAddress(facts.records, await recordedNodes(session)) };
   const { places, reports } = facts.records;
-  const ports = facts.instances
+  const registered = facts.instances
     .flatMap((it) => it.ports?.map((port) => ({ ...it, ...port })) ?? it)
     .map((it) => {
       // A floating address leads to the active machine, so a standby is tried at its own.
       const isStandby = places.some((own) => own.isStandby && own.node === it.node && own.address === it.address);
       return { ...it, isStandby, address: (isStandby && reports.get(it.node)?.addresses[0]) || it.address };
     });
+  const own = nodeOf(reviewed, await askerFor([]));
+  const ports = registered.flatMap((it) => [
+    { ...it, isOutside: false },
+    // A machine reaches its own addresses through loopback.
+    ...(it.node === own ? [] : outsideAddresses(facts, it)).map((address) => ({ ...it, address, isOutside: true })),
+  ]);
   const isOld = (node: string): boolean => guardOf(facts.records, node) === 'running' && !reports.get(node)!.knowsTests;
   const listeners = await (await RealMachine.open()).listeners(new Set(ports.map(({ port }) => port)));
   let started = 0;
@@ -50,6 +64,7 @@ export async function tryInstances(session: Session, facts: Facts, only?: Outcom
     port,
     protocol,
     isStandby,
+    isOutside,
   }: (typeof ports)[number]): Promise<Outcome> => {
     if (port === 0) return { untested: 'it has no port' };
     if (serviceName.test(address)) return { untested: 'its address is the name of a service' };
@@ -61,7 +76,7 @@ export async function tryInstances(session: Session, facts: Facts, only?: Outcom
     if (asker.sources.length === 0 || isForeignLoopback) return { untested: 'this machine has no route to it' };
     const isLocal = isOwn || asker.sources.includes(target);
     const servesPort = isLocal && ownerAt(listeners, { address: target, port }) === asker.userId;
-    const isStranger = !servesPort && !admitsAsker(reviewed, asker, isLocal);
+    const isStranger = (isOutside && !isLocal) || (!servesPort && !admitsAsker(reviewed, asker, isLocal));
     const expected = isStranger && facts.intention.mode === 'enforce' ? 'refused' : 'admitted';
     if (only !== undefined && expected !== only) return { expected };
     if (protocol === 'udp') return { expected, untested: 'it uses UDP' };

@@ -4,6 +4,7 @@
 import { existsSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { readEnvironmentFile } from '../../common/files/environment-file.ts';
+import { parseSelector } from '../../common/host/address-selector.ts';
 import { runTool } from '../../common/host/run-tool.ts';
 import { directoryUser } from '../../common/runtime/disk/directory-user.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
@@ -42,7 +43,7 @@ export const nodeReset: Verb = {
         out.write(
           'Shut it down to make an image. Each machine that starts needs its own host name and a valid join token.\n',
         );
-        for (const name of Object.keys(variables).filter((it) => personalSetting.test(it) && variables[it] !== ''))
+        for (const name of Object.keys(variables).filter((it) => isPersonal(it, variables[it]!)))
           out.complain(`Warning: ${name} is set in /etc/rollcall, and every copy would have the same value; remove it`);
         return 0;
       } catch (error) {
@@ -52,6 +53,12 @@ export const nodeReset: Verb = {
   }),
   isOffline: true,
 };
+
+/** An interface or a network gives each copy its own address. */
+function isPersonal(name: string, value: string): boolean {
+  const selects = name.endsWith('ADVERTISE') && parseSelector(value, { own: [], interfaces: [] }) !== undefined;
+  return personalSetting.test(name) && value !== '' && !selects;
+}
 
 function unitVariables(): Readonly<Record<string, string>> {
   if (process.getuid?.() !== 0) throw new Error('only root can reset the host of this machine');

@@ -1,8 +1,9 @@
 // Follows the address of this host, which services without an address of their own use. It is known
 // once the cluster has answered, and changes when the host moves (DHCP, another network). While a
 // host has no address, the old one stays until there is a new one. find-address.ts decides which
-// address is right.
+// address is right, unless the user has selected an interface or a network (address-selector.ts).
 
+import { type AddressSelector, selectAddress } from '../host/address-selector.ts';
 import { type AddressFinding, findAddress, type MemberUrls } from '../host/find-address.ts';
 import type { HostNetwork } from '../host/host-network.ts';
 import { withDeadline } from '../runtime/at-most.ts';
@@ -22,9 +23,11 @@ export interface HostAddress {
   readonly current: string | undefined;
   /** Why there is no address; undefined if there is one or if that is not known yet. */
   readonly problem: string | undefined;
+  /** Says that the selected interface or network has no address now. `current` is then its last one, if any. */
+  readonly absence?: string | undefined;
   /**
    * Called when the address (or that there is none) is known for the first time, and whenever it
-   * changes, until the result is called.
+   * or `absence` changes, until the result is called.
    */
   onChange(listener: () => void): () => void;
   close(): void;
@@ -51,6 +54,8 @@ export interface HostAddressOptions extends TaskEnvironment {
   readonly network: HostNetwork;
   /** The option to use if there is no address: `--advertise`. */
   readonly flag: string;
+  /** With it, no other address is ever used, and the cluster is not asked. */
+  readonly selector?: AddressSelector | undefined;
 }
 
 /** How often to read the addresses of the interfaces; this is one system call. */
@@ -68,6 +73,7 @@ export function followHostAddress(options: HostAddressOptions): HostAddress {
 }
 
 class FollowedAddress implements HostAddress {
+  absence: string | undefined;
   readonly #options: HostAddressOptions;
   readonly #asking: Task;
   readonly #deciding: Task;
@@ -89,7 +95,8 @@ class FollowedAddress implements HostAddress {
     this.#deciding = new Task(options, { name: 'find the address of this host', run: () => this.#decide() });
     this.#addresses = options.network.addresses().join();
     this.#looking = options.clock.every(lookMs, () => this.#look());
-    void this.#asking.runNow();
+    if (options.selector === undefined) void this.#asking.runNow();
+    else this.#select(options.selector);
   }
 
   get current(): string | undefined {
@@ -108,6 +115,7 @@ class FollowedAddress implements HostAddress {
 
   #look(): void {
     const addresses = this.#options.network.addresses();
+    if (this.#options.selector !== undefined && addresses.length > 0) this.#select(this.#options.selector);
     // A route may come without a new address.
     if (this.#settlingLooks-- > 0 || this.problem !== undefined) this.#deciding.want();
     if (addresses.length === 0 || addresses.join() === this.#addresses) return;
@@ -115,6 +123,19 @@ class FollowedAddress implements HostAddress {
     this.#addresses = addresses.join();
     this.#options.sockets?.closeUnlessFrom(new Set(addresses));
     void this.#deciding.runNow();
+  }
+
+  #select(selector: AddressSelector): void {
+    const { flag, log, network } = this.#options;
+    const finding = selectAddress(selector, network.interfaces?.() ?? new Map(), this.current);
+    const { address, reason } = finding;
+    const absence = address === undefined ? `${flag}: ${reason}` : undefined;
+    if (absence === this.absence && (address ?? this.current) === this.current) return;
+    this.absence = absence;
+    if (address !== undefined || this.#found === undefined) this.#found = finding;
+    if (absence === undefined) log.info('found the address of this host for its services', { address, reason });
+    else log.warn(absence);
+    for (const listener of this.#listeners) listener();
   }
 
   async #ask(): Promise<number> {

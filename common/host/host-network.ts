@@ -5,6 +5,7 @@ import { createSocket } from 'node:dgram';
 import { isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { attempt } from '../runtime/attempt.ts';
+import type { InterfaceAddresses } from './address-selector.ts';
 import { systemAddresses } from './system-lookup.ts';
 
 export interface HostNetwork {
@@ -15,6 +16,8 @@ export interface HostNetwork {
   addresses(): readonly string[];
   /** Those of them that face this machine's containers and virtual machines. */
   guestAddresses?(): readonly string[];
+  /** The same by interface, without the label of `eth0:1`. */
+  interfaces?(): InterfaceAddresses;
   /** Addresses in the order in which a connection would try them; empty if the name is unknown. */
   lookup(name: string): Promise<readonly string[]>;
   /** The local address that packets to `destination` would have; undefined without a route. */
@@ -36,6 +39,7 @@ const noMac = '00:00:00:00:00:00';
 export const hostNetwork: HostNetwork = {
   addresses: () => addressesOn((name) => name !== virtualBridge),
   guestAddresses: () => addressesOn((name) => guestBridge.test(name)),
+  interfaces: interfaceAddresses,
   async lookup(name) {
     try {
       return (await systemAddresses(name)).map(({ address }) => address);
@@ -64,6 +68,16 @@ export function hardwareAddresses(): readonly string[] {
   const all = Object.entries(attempt(networkInterfaces) ?? {});
   const own = all.flatMap(([name, list = []]) => (name === virtualBridge || guestBridge.test(name) ? [] : list));
   return own.map(({ mac }) => mac).filter((mac) => mac !== noMac);
+}
+
+export function interfaceAddresses(): InterfaceAddresses {
+  const found = new Map<string, string[]>();
+  for (const [label, list = []] of Object.entries(attempt(networkInterfaces) ?? {})) {
+    const name = label.split(':')[0]!;
+    if (name !== virtualBridge)
+      found.set(name, [...(found.get(name) ?? []), ...list.map((it) => withoutZone(it.address))]);
+  }
+  return found;
 }
 
 function addressesOn(isWanted: (name: string) => boolean): string[] {

@@ -173,11 +173,11 @@ export class HostIntentions {
 
   /** Returns the time until the next run. */
   async #run(): Promise<number> {
-    const { callers, clock, registry } = this.#options;
+    const { callers, callsVia = [], clock, registry } = this.#options;
     this.#readRegistry();
     const last = this.#planned;
     const knocks = await this.#guard.ask();
-    const takesPart = this.#guard.state !== 'none' || callers.length > 0 || this.#memory.exists;
+    const takesPart = this.#guard.state !== 'none' || callers.length + callsVia.length > 0 || this.#memory.exists;
     if (!takesPart && this.#knowledge.intentions.size === 0 && last === undefined) return pollMs;
     registry.read();
     const planned = await this.#currentPlan(last);
@@ -241,7 +241,12 @@ export class HostIntentions {
       this.#local!(),
       { view: this.#footing.view, formerFilters: this.#guard.formerFilters },
     ];
-    const gathered = this.#knowledge.gather(local, hasGuard ? (status ?? { sshPorts: [] }) : undefined, circumstances);
+    // A guard that is away gets no plan, and its first answer leads to a new one.
+    const gathered = this.#knowledge.gather(
+      local,
+      hasGuard ? (status ?? { sshPorts: [], knowsVia: true }) : undefined,
+      circumstances,
+    );
     this.#isOutdated = false;
     this.#observe({ reads: gathered.reads });
     const { intentions, saved } = this.#knowledge;

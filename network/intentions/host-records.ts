@@ -103,6 +103,8 @@ export function problemsOf(
   if (guard === 'none' && programs.length > 0) {
     problems.push(`no guard runs, so these callers are not admitted anywhere: ${programs.join(', ')}`);
   }
+  if (machine.via !== undefined && guard === 'none') problems.push('no guard runs, so --calls-via refuses nobody');
+  else if (machine.via?.problem !== undefined) problems.push(machine.via.problem);
   const unfiltered = programs.filter((name) => applied?.wholeCallers?.includes(name));
   if (unfiltered.length > 0) {
     problems.push(

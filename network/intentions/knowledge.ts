@@ -14,6 +14,7 @@ import {
   distinct,
   type GuardedContainer,
 } from './callers.ts';
+import { callsViaOf } from './calls-via.ts';
 import type { Reads } from './footing.ts';
 import { containerGaps, isHeldElsewhere } from './gaps.ts';
 import { callerObstacles } from './host-records.ts';
@@ -70,6 +71,8 @@ export interface KnowledgeOptions extends SurveyOptions, Pick<MachineFacts, 'nod
   readonly service: SurveyOptions['service'] & { readonly clusterId?: bigint | undefined };
   /** See `MachineFacts`. */
   readonly isOut: () => boolean;
+  /** From `--calls-via`. */
+  readonly callsVia?: readonly string[];
   /** Whether the join token allows this name. */
   readonly allows: (name: string) => boolean;
 }
@@ -163,10 +166,10 @@ export class Knowledge {
   /** `guard` is undefined on a machine without one, which has only the callers of its settings. */
   gather(
     local: LocalFacts,
-    guard: Pick<GuardStatus, 'leads' | 'sshPorts'> | undefined,
+    guard: Pick<GuardStatus, 'knowsVia' | 'leads' | 'sshPorts'> | undefined,
     circumstances: Circumstances,
   ): Gathered {
-    const { allows, node, stamped, trusted } = this.#options;
+    const { allows, callsVia = [], node, stamped, trusted } = this.#options;
     const hasGuard = guard !== undefined;
     const containers = hasGuard ? (local.containers ?? this.saved.containers) : [];
     const change = { before: this.saved.containers, after: containers };
@@ -197,6 +200,7 @@ export class Knowledge {
     const cores = (survey.cores ?? []).map(({ host, port }) => ({ addresses: this.#survey.addressesOf(host), port }));
     const ofCores = cores.flatMap((it) => (it.addresses.some(isOwn) ? it.port : []));
     const ports = [sshPort, ...(guard?.sshPorts ?? []), ...ofCores];
+    const byName = this.#options.machine.addressesByName?.() ?? new Map<string, string[]>();
     const machine: MachineFacts = {
       node,
       isOut: this.#options.isOut(),
@@ -217,6 +221,7 @@ export class Knowledge {
       gaps: containerGaps(containers, claims).filter(({ unless = '' }) => !this.#intentions.has(unless)),
       leads: guard?.leads ?? [],
       tolerated: this.saved.tolerated ?? [],
+      via: callsViaOf(callsVia, { ...survey, byName }, hasGuard && !guard.knowsVia),
     };
     this.saved = { ...this.saved, claims, containers, departed, survey };
     const isRead = hasGuard && this.#follow(machine, circumstances);

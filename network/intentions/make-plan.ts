@@ -9,6 +9,7 @@ import type {
 } from '../../registry/records/intentions/guard-records.ts';
 import type { StoredIntention } from '../../registry/records/intentions/intention.ts';
 import { allowedIn, distinct, type Gap, programsOf } from './callers.ts';
+import type { CallsVia } from './calls-via.ts';
 import { isTcpOnly, type Listener } from './listeners.ts';
 import { distinctEndpoints, endpointText, everybody, type FirewallRule, type Lead, type Plan, ruleId } from './plan.ts';
 import { type Claim, holdersOf, type Offer } from './port-claims.ts';
@@ -66,6 +67,7 @@ export interface MachineFacts extends Pick<Plan, 'probers' | 'stamped' | 'truste
   readonly leads: readonly Lead[];
   /** The `offerText` of the ports that have reported their guard under 0.5.0. A gap does not end that. */
   readonly tolerated: readonly string[];
+  readonly via?: CallsVia | undefined;
 }
 
 /** What is true of a machine whose kernel has the plan. */

@@ -1,9 +1,10 @@
-// What a host and its guard say to each other. A plan has only numbers and addresses, and the guard
+// What a host and its guard say to each other. A plan has only numbers, addresses and names of interfaces, and the guard
 // checks each of them before it becomes part of a rule. Pure.
 
 import { createHash } from 'node:crypto';
 import { isIPv4 } from 'node:net';
 import * as v from 'valibot';
+import { interfaceName } from '../../common/host/address-selector.ts';
 import { canonicalAddress, parseNetwork } from '../../common/host/network.ts';
 import * as field from '../../common/records/fields.ts';
 import type { Endpoint } from '../../registry/records/intentions/guard-records.ts';
@@ -63,6 +64,13 @@ const firewallRule = v.object({
   users: v.optional(users),
   /** For the doors of this machine. A plan of 0.5.0 lacks it, and is judged only before NAT. */
   detour: v.optional(detour),
+  /** Packets must arrive on one of these interfaces, whatever their source. Other senders are reported under `id`. */
+  via: v.optional(
+    v.object({
+      interfaces: v.pipe(v.array(v.pipe(v.string(), v.regex(interfaceName))), v.minLength(1)),
+      id: whole(0, idMax),
+    }),
+  ),
 });
 
 /** All that the guard puts into the kernel. */
@@ -117,6 +125,8 @@ export const guardStatusSchema = v.object({
   problem: field.optionalString,
   /** The ids of the doors that deny a connection which the kernel cannot close. A guard of 0.5.0 lacks this field. */
   unclosed: field.omittable(v.array(v.number())),
+  /** It applies the `via` of doors. A guard of 0.6.0 takes such a plan too, but ignores that field. */
+  knowsVia: field.omittable(v.boolean()),
   /** Those of the last hour. */
   leads: field.omittable(v.array(leadSchema)),
   /** What it cannot do on this machine. Unlike a problem, that does not keep the host from confirming intentions. */
@@ -136,7 +146,7 @@ export function digestOf(value: unknown): string {
 }
 
 /** The kinds of sightings that the source address of a packet can be. Each kind has doors of its own. */
-export const ruleKinds = ['address', 'aside', 'container'] as const;
+export const ruleKinds = ['address', 'aside', 'container', 'outside'] as const;
 export type RuleKind = (typeof ruleKinds)[number];
 
 export function ruleId(service: string, kind: RuleKind, isEnforced: boolean): number {

@@ -34,7 +34,7 @@ export function refusedBy({ doors, machine, plan }: Planned, { door, sender }: D
   const [meaning, own] = [doors.get(door), plan.doors.filter(({ id }) => id === door)];
   if (meaning === undefined || allAdmit(own, sender)) return undefined;
   const who = String(sender ?? '');
-  const ofAddress = machine.innerAddresses.includes(who) ? 'container' : meaning.kind;
+  const ofAddress = meaning.kind !== 'outside' && machine.innerAddresses.includes(who) ? 'container' : meaning.kind;
   return { ...meaning, kind: sender === undefined ? 'overflow' : typeof sender === 'number' ? 'user' : ofAddress, who };
 }
 

@@ -3,6 +3,7 @@
 import { createSocket } from 'node:dgram';
 import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
+import type { InterfaceAddresses } from '../../common/host/address-selector.ts';
 import { guestBridge } from '../../common/host/host-network.ts';
 import { canonicalAddress, type Network, parseNetwork } from '../../common/host/network.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
@@ -36,6 +37,11 @@ export class RealInterfaces {
     this.#known = new Map([...up, ...down]);
     for (const entry of down.flatMap(([, list]) => list)) this.#forgetIfRemoved(entry);
     return [...this.#known.values()].map((list) => list.map(({ address }) => address));
+  }
+
+  /** Those that `interfaces` has found. */
+  addressesByName(): InterfaceAddresses {
+    return new Map([...this.#known].map(([name, list]) => [name, list.map(({ address }) => address)]));
   }
 
   /** Among those that `interfaces` has found. */

@@ -1,11 +1,9 @@
 // Adapter: the machine of a host, as intentions see it.
 
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
-import { open, readFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { socketTablePlace } from '../../common/host/address-octets.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
 import { canonicalAddress } from '../../common/host/network.ts';
 import { runTool } from '../../common/host/run-tool.ts';
@@ -16,13 +14,11 @@ import { findAccount, userIdOf } from './accounts.ts';
 import { type CallerSetting, distinct, type ResolvedCaller } from './callers.ts';
 import { readKernelId } from './guard-socket.ts';
 import type { IntentionsMachine } from './host-intentions.ts';
-import type { Listener } from './listeners.ts';
 import { RealInterfaces } from './real-interfaces.ts';
+import { readListeners } from './real-listeners.ts';
 
 /** The package runs the core node as this user. Its keeper probes instances. */
 const coreUser = 'rollcall-server';
-/** In /proc/net, the states of a TCP socket that listens, and of a UDP socket without a peer. */
-const waitingStates = { tcp: '0A', udp: '07' } as const;
 /** The ids that systemd lends to units with `DynamicUser`. */
 const dynamicUsers = { first: 61_184, last: 65_519 } as const;
 const namesMax = 200;
@@ -33,6 +29,7 @@ const acceptPausesMs = [10, 50, 200, 700, 2_000, 5_000, 10_000, 10_000, 5_000, 5
 export class RealMachine extends RealInterfaces implements IntentionsMachine {
   readonly kernelId = readKernelId();
   readonly lookup = hostNetwork.lookup;
+  readonly listeners = readListeners;
   /** Root, and the users of Rollcall. */
   readonly trusted: readonly number[];
   readonly #names: Map<number, string>;
@@ -77,28 +74,6 @@ export class RealMachine extends RealInterfaces implements IntentionsMachine {
       void findAccount(String(id)).then((found) => this.#names.set(id, found?.name ?? ''));
     }
     return this.#names.get(id) ?? '';
-  }
-
-  async listeners(ports: ReadonlySet<number>): Promise<Listener[]> {
-    const found = new Map<string, Listener>();
-    for (const path of ['tcp', 'tcp6', 'udp', 'udp6'].map((name) => `/proc/self/net/${name}`).filter(existsSync)) {
-      const [file, isUdp] = [await open(path), path.includes('udp')];
-      try {
-        for await (const line of file.readLines()) {
-          const [, local = '', , state, , , , user, , inode] = line.trim().split(/\s+/);
-          const [, digits] = local.split(':');
-          const isWaiting = state === waitingStates[isUdp ? 'udp' : 'tcp'];
-          // The listeners come first, and a busy server has very many connections.
-          if (digits !== undefined && !isWaiting && !isUdp) break;
-          if (!isWaiting || !ports.has(Number(`0x${digits}`))) continue;
-          const socket = user === '0' ? Number(inode) : undefined;
-          found.set(`${path} ${local}`, { ...socketTablePlace(local), user: Number(user), isUdp, socket });
-        }
-      } finally {
-        await file.close();
-      }
-    }
-    return distinct(found.keys()).map((key) => found.get(key)!);
   }
 
   /** Any user can make the mark of a port, so only those of trusted users count. */

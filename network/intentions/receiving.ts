@@ -26,6 +26,7 @@ export function receiving(machine: MachineFacts, known: KnownService, holders: H
   const { intention, places, service } = known;
   const here = admissionOf(machine, known, [...machine.published, '127.0.0.1']);
   const { admittedAt, keptAt } = here;
+  const { via } = machine;
   const own = new Map(
     places.flatMap((it) => (it.node === machine.node && !machine.isOut ? [[endpointText(it), it.revision]] : [])),
   );
@@ -67,6 +68,7 @@ export function receiving(machine: MachineFacts, known: KnownService, holders: H
       // Root passes every door in the kernel, and must not pass the proxy for that.
       users: users && distinct([users, (!isElsewhere && ownerOf(first)) || []].flat()),
       detour,
+      ...(via && { via: { interfaces: via.admitted, id: ruleId(service, 'outside', isEnforced) } }),
     };
   };
   const ownerHere = (claim: Claim): unknown => isAway(claim) || ownerOf(claim);
@@ -87,7 +89,7 @@ export function receiving(machine: MachineFacts, known: KnownService, holders: H
   ];
   const keyOf = (claim: Claim): string => endpointKey(service, machine.node, claim);
   const { reported, sound } = gapsOf(machine, known, holders);
-  const offered = new Set([...sound, ...(isEnforced ? machine.tolerated : [])]);
+  const offered = new Set([...sound, ...(isEnforced && !via?.isIgnored ? machine.tolerated : [])]);
   const guarded = registered.filter((it) => own.has(endpointText(it)) && offered.has(offerText(it)));
   const unfiltered = new Set(placed.flatMap((it) => (isEnforced && keptAt(revisionOf(it)).length > 0 ? it.port : [])));
   return {
@@ -99,7 +101,10 @@ export function receiving(machine: MachineFacts, known: KnownService, holders: H
     awaited: guarded.filter(({ port }) => unfiltered.has(port)).map(offerText),
     lingering: registered.filter((it) => it.goneMs !== undefined && own.has(endpointText(it))).map(offerText),
     sound,
-    reported,
+    reported: {
+      ...reported,
+      ...(via?.isIgnored === false && { via: { interfaces: via.interfaces, outside: via.outside } }),
+    },
   };
 }
 

@@ -4,7 +4,7 @@
 import { shellWord } from '../../common/shell-word.ts';
 import type { Intention } from '../../registry/records/intentions/intention.ts';
 import type { Node } from '../../registry/records/nodes/node.ts';
-import { callersOf, type GuardRecords, noReport, refusedCallers, type Visitor } from './review.ts';
+import { callersOf, type GuardRecords, noReport, refusedCallers, type Visitor, viaOf } from './review.ts';
 
 export const guardAdvice = '"systemctl enable --now rollcall-guard" or "sudo rollcall guard"';
 
@@ -69,6 +69,12 @@ export function strangerOf(reviewed: ReviewedIntention, seen: Visitor): Stranger
       who: `more callers than ${node} can report`,
       advice: 'admit or stop the others; this entry ends a day after the last overflow',
     };
+  }
+  if (kind === 'outside') {
+    const via = viaOf(reviewed.records, reviewed.service, node)?.interfaces.join(' or ');
+    if (via === undefined) return machineAt(reviewed, { ...seen, kind: 'address' });
+    const owner = reviewed.owners.has(who) ? ` (${reviewed.owners.get(who)})` : '';
+    return { who: `${who}${owner}, not through ${via}`, advice: `let it call the address that ${node} has on ${via}` };
   }
   const { addresses, callers } = reviewed.records.reports.get(node) ?? noReport;
   const names = [...callersOf(callers, seen), ...seen.callers];

@@ -117,6 +117,7 @@ export function admissionTest(
   return (seen) => {
     const { kind, node, who } = seen;
     const report = reports.get(node) ?? noReport;
+    if (kind === 'outside') return !viaOf({ reports }, service, node) && (isListed(who) || machines.address.has(who));
     const own = report.callers.filter(({ name }) => isAllowed(name));
     if (report.guard !== 'none' && [...seen.callers, ...callersOf(own, seen)].some(isAllowed)) return true;
     if (kind === 'address' || kind === 'aside') return isListed(who) || machines[kind].has(who);
@@ -124,6 +125,11 @@ export function admissionTest(
     if (kind === 'container') return isWhole || isListed(who);
     return kind !== 'overflow' && (isWhole || (receivers.has(node) && isListed('127.0.0.1')));
   };
+}
+
+/** What a host has confirmed of its `--calls-via` for a service. */
+export function viaOf({ reports }: Pick<GuardRecords, 'reports'>, service: string, node: string): Confirmation['via'] {
+  return reports.get(node)?.confirmed.find((it) => it.service === service)?.via;
 }
 
 /** The names of the callers that list this user or container. */

@@ -4,6 +4,7 @@
 
 import { isIPv4 } from 'node:net';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import type { InterfaceAddresses } from '../../common/host/address-selector.ts';
 import { canonicalAddress, memberTest } from '../../common/host/network.ts';
 import { withDeadline } from '../../common/runtime/at-most.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
@@ -24,6 +25,8 @@ const namesMax = 100;
 export interface SurveyedMachine {
   /** The addresses of each network interface, in their one spelling. */
   interfaces(): readonly (readonly string[])[];
+  /** What `interfaces` has last found. */
+  addressesByName?(): InterfaceAddresses;
   /** See `MachineAddresses.shared`. */
   sharedNetworks?(): readonly string[];
   /** Resolves with no address if the name is unknown. */

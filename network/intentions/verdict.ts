@@ -5,6 +5,8 @@ import { memberTest } from '../../common/host/network.ts';
 import type { Endpoint } from '../../registry/records/intentions/guard-records.ts';
 import { endpointText, type FirewallRule, type Plan, type Sender } from './plan.ts';
 
+export type ViaDoor = FirewallRule & { readonly via: NonNullable<FirewallRule['via']> };
+
 export class Verdicts {
   readonly #plan: Plan;
   readonly #isOwn: (address: string) => boolean;
@@ -44,6 +46,13 @@ export class Verdicts {
     if (typeof sender === 'number') return door.users?.includes(sender) ?? true;
     if (!this.#sources.has(door)) this.#sources.set(door, memberTest(door.sources));
     return this.#sources.get(door)!(sender);
+  }
+
+  /** The door that refuses this connection if it has come by another interface than those of its `via`. */
+  viaDoor(dialed: Endpoint, reached: Endpoint): ViaDoor | undefined {
+    const doors = [dialed, reached].flatMap((place) => this.doorAt(place) ?? []).filter(({ via }) => via);
+    const door = doors.find(({ isEnforced }) => isEnforced) ?? doors[0];
+    return door?.via && { ...door, via: door.via, id: door.via.id };
   }
 
   /** The door that keeps the sender out, or would if it were enforced. NAT leads from `dialed` to `reached`. */

@@ -15,6 +15,7 @@ import { loadScript } from '../../nft/nft.ts';
 import { deleteTable } from '../../nft/script.ts';
 import { endpointText, type FirewallRule, type Plan } from '../plan.ts';
 import { ownAddressTest, Verdicts } from '../verdict.ts';
+import { outsideRefusals } from './outside-peers.ts';
 
 const trackedFile = '/proc/self/net/nf_conntrack';
 const table = 'inet rollcall_reset';
@@ -56,6 +57,7 @@ export async function readTracked(plan: Plan): Promise<TrackedConnections | unde
   const addresses = hostNetwork.addresses();
   const [verdicts, isOwn] = [new Verdicts(plan, addresses), ownAddressTest(addresses)];
   const { forwarded, translated }: TrackedConnections = { forwarded: [], translated: [] };
+  const ifOutside = outsideRefusals();
   for await (const line of lines) {
     // The second port is the one that was dialed, and the third the one that was reached.
     const ports = line.includes(' ESTABLISHED ')
@@ -69,7 +71,9 @@ export async function readTracked(plan: Plan): Promise<TrackedConnections | unde
       if (isTranslated && translated.length < translatedMax) translated.push({ client, server });
       continue;
     }
-    const door = verdicts.refusal(client.place.address, client.peer, server.place);
+    const door =
+      (await ifOutside(verdicts.viaDoor(client.peer, server.place), client.place.address)) ??
+      verdicts.refusal(client.place.address, client.peer, server.place);
     if (door !== undefined && forwarded.length < connectionsMax)
       forwarded.push({ door, sender: client.place.address, client, server });
   }

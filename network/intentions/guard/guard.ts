@@ -83,7 +83,7 @@ export class Guard {
     this.#offered = plan;
     if (plan !== undefined || this.#files.isOpen !== this.#status.isOpen) await this.#keeping.runNow();
     const knocks = [...noted, ...this.#knocks.splice(0)].slice(0, knocksMax);
-    return { ...this.#status, limitation: this.#limitation, unclosed: this.#unclosed, leads, knocks };
+    return { ...this.#status, knowsVia: true, limitation: this.#limitation, unclosed: this.#unclosed, leads, knocks };
   }
 
   /** The kernel keeps the plan. */

@@ -62,7 +62,8 @@ export async function readDeniedPackets(doors: readonly FirewallRule[], withinMs
   const knocks: DeniedPacket[] = [];
   const ages = new Map((await elementsOf('knocked')).map((each) => [each.val, ageOf(each)]));
   const detours = doors.flatMap((door) => (door.detour?.machines.length ? { ...door, id: door.detour.id } : []));
-  for (const [door, same] of grouped([...doors, ...detours], ({ id }) => id)) {
+  const outside = doors.flatMap((door) => (door.via ? { ...door, id: door.via.id } : []));
+  for (const [door, same] of grouped([...doors, ...detours, ...outside], ({ id }) => id)) {
     const ageMs = Math.min(...portsOf(same).flatMap((port) => ages.get(port) ?? []));
     for (const name of ageMs < withinMs ? notesOf(door) : []) {
       const senders = await elementsOf(name);

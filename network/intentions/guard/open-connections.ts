@@ -9,6 +9,7 @@ import { cannotClose, type DeniedPacket, endpointText, type FirewallRule, type P
 import { ownAddressTest, Verdicts } from '../verdict.ts';
 import { type End, readTracked, resetForwarded, type Tracked } from './forwarded-connections.ts';
 import { readAnswered } from './kernel-table.ts';
+import { outsideRefusals } from './outside-peers.ts';
 import { portsOf, sendersMax } from './ruleset.ts';
 
 /** The kernel takes a filter of up to 64 KiB. */
@@ -75,23 +76,29 @@ async function findDenied(plan: Plan, translated: readonly Tracked[]): Promise<D
   const sockets = lines.flatMap((line) => parseSocket(line) ?? []);
   const addresses = [...hostNetwork.addresses(), ...new Set(sockets.map(({ local }) => local.address))];
   const [verdicts, isOwn] = [new Verdicts(plan, addresses), ownAddressTest(addresses)];
-  const denied = sockets.flatMap(({ local, peer, user }): Denied | Denied[] => {
+  const ifOutside = outsideRefusals();
+  const judge = async ({ local, peer, user }: OpenSocket): Promise<Denied[]> => {
     const way = byEnd.get(keyOf({ place: local, peer }));
     const [dialed, reached] = [way?.client.peer, way?.server.place];
     const ofPeer = `src ${textOf(local)}:${local.port} and dst ${textOf(peer)}`;
     const isClient = dialed !== undefined && endpointText(dialed) === endpointText(peer);
     // A connection within the machine is judged at its client, where the user is known.
     const incoming =
-      isOwn(peer.address) || isClient ? undefined : verdicts.refusal(peer.address, dialed ?? local, local);
+      isOwn(peer.address) || isClient
+        ? undefined
+        : ((await ifOutside(verdicts.viaDoor(dialed ?? local, local), peer.address)) ??
+          verdicts.refusal(peer.address, dialed ?? local, local));
     if (incoming !== undefined) {
       // The other connections of a machine that has made a detour may be admitted.
       const filter = way === undefined ? ofPeer : `${ofPeer}:${peer.port}`;
-      return { door: incoming, sender: peer.address, tuple: `${peer.address} ${peer.port} ${local.port}`, filter };
+      return [{ door: incoming, sender: peer.address, tuple: `${peer.address} ${peer.port} ${local.port}`, filter }];
     }
     const door = verdicts.refusal(user, peer, isClient ? reached : peer);
     const tuple = `${local.address} ${local.port} ${peer.port}`;
-    return door === undefined ? [] : { door, sender: user, tuple, filter: `${ofPeer}:${peer.port}` };
-  });
+    return door === undefined ? [] : [{ door, sender: user, tuple, filter: `${ofPeer}:${peer.port}` }];
+  };
+  const denied: Denied[] = [];
+  for (const socket of sockets) denied.push(...(await judge(socket)));
   const answered = denied.length === 0 ? new Set() : await readAnswered();
   return denied.filter(({ tuple }) => !answered.has(tuple));
 }

@@ -8,6 +8,7 @@
 //   from another machine, after NAT:   translated → arrivals → arrivals_N → accept, detour_N or machines_N
 //   from a program on this machine:    output     → programs → programs_N → accept, or user_N
 //
+// With `--calls-via`, machines_N first sends the packets of all other interfaces to outside_N.
 // `harmless` accepts replies to this machine's own connections whose port happens to be guarded. A packet that has
 // passed a door carries the door's token through NAT, and `doorless` records it if it arrives at a port without a door.
 // Dynamic sets ("notes") record the denied senders, which the guard reads. `knocked` and `led` list the ports with news.
@@ -194,10 +195,21 @@ function addDispatch(
 }
 
 function addDoor(rules: Rules, plan: Plan, door: FirewallRule, at: number): void {
-  const { detour, id, isEnforced, isRemote, sources, users } = door;
+  const { detour, id, isEnforced, isRemote, sources, users, via } = door;
   // No program listens for UDP at these ports, so the log need not report such datagrams as callers.
   const idle = isEnforced || isRemote || plan.tcpOnly.length === 0 ? [] : [`udp dport ${listOf(plan.tcpOnly)} accept`];
   const [isKept, probers] = [memberTest(door.kept), isRemote ? [] : plan.probers];
+  if (via !== undefined) {
+    rules.add(`machines_${at}`, `iifname != ${listOf(via.interfaces.map((name) => `"${name}"`))} goto outside_${at}`);
+    rules.add(
+      `outside_${at}`,
+      `th dport >= ${ephemeralPortMin} jump harmless`,
+      ...idle,
+      ...(isEnforced ? refusedHandshakes(rules, [], isKept) : loggedHandshakes(rules, [])),
+      ...senderNotes(rules, via.id),
+      isEnforced ? 'goto refuse' : 'accept',
+    );
+  }
   rules.add(
     `machines_${at}`,
     ...rules.matches('saddr', sources).map((match) => `${match} accept`),

@@ -27,9 +27,10 @@ export interface Endpoint {
  * - `user`: the id of a user of the reporter.
  * - `proxy`: empty. The proxy could not tell which program its client was, so that counts as the whole machine.
  * - `check`: the id of a health check from the API, which counts as the whole machine too.
+ * - `outside`: the source of a packet that has arrived on another interface than those of `--calls-via`.
  * - `overflow`: empty. There were more than a report has room for.
  */
-export const deniedKinds = ['address', 'aside', 'container', 'user', 'proxy', 'check', 'overflow'] as const;
+export const deniedKinds = ['address', 'aside', 'container', 'user', 'proxy', 'check', 'outside', 'overflow'] as const;
 
 export const deniedKeptMs = 86_400_000;
 export const deniedStepMs = 60_000;
@@ -129,6 +130,8 @@ const confirmation = v.object({
   gaps: texts,
   /** The registered endpoints that have a gap, as `HOST PORT`. Their instances may report a guard nevertheless. */
   exposed: v.optional(texts),
+  /** The `interfaces` of `--calls-via`, if the kernel has that condition, and the machine's addresses `outside` them. */
+  via: v.optional(v.object({ interfaces: texts, outside: texts })),
   /** Why the host does not confirm a later revision. */
   obstacle: field.optionalText,
 });

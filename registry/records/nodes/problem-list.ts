@@ -7,6 +7,7 @@ import type { TaskFailure, TaskList } from '../../../common/runtime/tasks/task-l
 import { type Changes, toldTo } from '../../../common/runtime/wait.ts';
 
 export type ProblemSubject =
+  | 'address'
   | 'clock'
   | 'containers'
   | 'direct clients'
@@ -14,6 +15,7 @@ export type ProblemSubject =
   | 'files'
   | 'intentions'
   | 'limits'
+  | 'listeners'
   | 'login file'
   | 'registrations'
   | 'rights'
@@ -80,6 +82,9 @@ export function parseLimitProblem(text: string): LimitProblem | undefined {
 
 /** Begins each problem that is about a direct client. */
 export const clientProblemStart = 'the client ';
+
+/** Follows the id of an instance that has no socket at its registered address. */
+export const listensElsewhere = ' listens only on ';
 
 const problemsMax = 10;
 

@@ -2,6 +2,7 @@ import { PassThrough } from 'node:stream';
 import test from 'ava';
 import { OpenSockets } from '../../../common/client/endpoints/open-sockets.ts';
 import { followHostAddress } from '../../../common/client/host-address.ts';
+import { parseSelector, selectAddress } from '../../../common/host/address-selector.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { ApiError, Status } from '../../../common/wire/api/status.ts';
@@ -94,4 +95,56 @@ test('a route that comes after its address is noticed', async (t) => {
   route.from = '192.168.2.';
   await clock.runFor(2_100);
   t.is(host.current, '192.168.2.5');
+});
+
+test('the spelling tells an interface or a network from an address or a host name', (t) => {
+  const parse = (text: string) => parseSelector(text, { own: ['wg7'], interfaces: ['office', 'wg7'] });
+  for (const text of ['', '10.0.0.4', 'fd00::4', 'db', 'web0', 'wg0.', 'wg0.example.com', 'wg7'])
+    t.is(parse(text), undefined, text);
+  for (const text of ['wg0', 'tailscale0', 'wt0', 'enp3s0']) t.deepEqual(parse(text), { kind: 'interface', text });
+  t.deepEqual(parse('interface:db'), { kind: 'interface', text: 'db' });
+  t.deepEqual(parse('office'), { kind: 'interface', text: 'office', isGuess: true });
+  t.deepEqual(parse('100.64.0.1/10'), { kind: 'network', text: '100.64.0.0/10' });
+  for (const text of ['10.0.0.0/33', '0.0.0.0/0', 'wg0/24', 'interface:', 'interface:wg*'])
+    t.true('problem' in parse(text)!, text);
+});
+
+test('a selection prefers the current address and then IPv4, and never takes a link-local one', (t) => {
+  const all = new Map(
+    Object.entries({ eth0: ['10.0.0.5'], wg0: ['fe80::1', 'fd08::5', '10.8.0.5'], wg1: ['fe80::2'] }),
+  );
+  t.is(selectAddress({ kind: 'interface', text: 'wg0' }, all).address, '10.8.0.5');
+  t.is(selectAddress({ kind: 'interface', text: 'wg0' }, all, 'fd08::5').address, 'fd08::5');
+  t.is(selectAddress({ kind: 'interface', text: 'wg1' }, all).address, undefined);
+  t.is(selectAddress({ kind: 'network', text: 'fd08::/64' }, all).address, 'fd08::5');
+  t.is(selectAddress({ kind: 'network', text: '10.8.0.0/24' }, all, '10.0.0.5').address, '10.8.0.5');
+});
+
+test('a host waits for the address of its interface, follows it, and never takes another one', async (t) => {
+  const [clock, lines] = [new SimulatedClock(), [] as string[]];
+  const all = new Map([['eth0', ['10.0.0.5']]]);
+  const host = followHostAddress({
+    ...{ clock, random: seededRandom(1), flag: '--advertise', client: {} as never },
+    log: { ...silentLogger, warn: (line: string) => void lines.push(line) },
+    selector: { kind: 'interface', text: 'wg0' },
+    network: {
+      addresses: () => [...all.values()].flat(),
+      interfaces: () => all,
+      lookup: async () => [],
+      sourceTo: async () => '10.0.0.5',
+    },
+  });
+  const after = async (...addresses: string[]) => {
+    all.set('wg0', addresses);
+    await clock.runFor(60_000);
+    return [host.current, host.absence];
+  };
+  const waiting = '--advertise: waiting for an address on the interface wg0';
+  t.deepEqual(await after(), [undefined, waiting]);
+  t.deepEqual(await after('10.8.0.5'), ['10.8.0.5', undefined]);
+  t.deepEqual(await after(), ['10.8.0.5', waiting]);
+  t.deepEqual(await after('10.8.0.6'), ['10.8.0.6', undefined]);
+  t.deepEqual(lines, [waiting, waiting]);
+  host.close();
+  t.is(clock.pendingTimers, 0);
 });

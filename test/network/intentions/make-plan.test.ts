@@ -1,5 +1,7 @@
 import test from 'ava';
+import { callsViaOf, checkCallsVia, ignoredViaGap } from '../../../network/intentions/calls-via.ts';
 import { containerGaps } from '../../../network/intentions/gaps.ts';
+import { rulesetOf } from '../../../network/intentions/guard/ruleset.ts';
 import { lostEndpoints } from '../../../network/intentions/known-services.ts';
 import { type KnownService, type MachineFacts, makePlan } from '../../../network/intentions/make-plan.ts';
 import { checkedPlan, type Sender, tokenOf } from '../../../network/intentions/plan.ts';
@@ -228,4 +230,50 @@ test('127.0.0.1 admits the programs of a standby only to its own instance', (t) 
   const { admitted } = planned([offer({ host: floating })], { intention });
   t.deepEqual(admitted(floating), [0, 1001, ofBilling]);
   t.deepEqual(admitted(own), [0, 1001, 1002, ofBilling, ofNobody]);
+});
+
+/** `own` is on wg0, unless `vpn` says otherwise. */
+function viaWg0({ vpn = [own], published = [own], isIgnored = false } = {}) {
+  const byName = new Map(Object.entries({ wg0: vpn, eth0: [second], br0: [], docker0: ['172.17.0.1'] }));
+  const addresses = [...vpn, second];
+  return callsViaOf(['wg0'], { addresses, outward: [own, second], published, byName }, isIgnored);
+}
+const placed = { places: [{ node: 'a', address: own, port: 5432, revision: 7 }] };
+
+test('with --calls-via, each door of the machine judges the interface first, and the host confirms that', (t) => {
+  const { effects, plan, verdicts } = planned([offer()], placed, [], { via: viaWg0() });
+  const { chains } = rulesetOf(plan);
+  t.true(plan.doors.length > 1);
+  for (const at of plan.doors.keys())
+    t.is(chains.get(`machines_${at}`)![0], `iifname != { "docker0", "wg0" } goto outside_${at}`);
+  t.deepEqual(effects.confirmed[0]!.via, { interfaces: ['wg0'], outside: [second] });
+  t.is(effects.guarded.length, 1);
+  const [dialed, reached] = [
+    { address: second, port: 80 },
+    { address: own, port: 5432 },
+  ];
+  t.is(verdicts.viaDoor(dialed, reached)?.id, plan.doors[0]!.via!.id);
+  t.is(verdicts.viaDoor(dialed, dialed), undefined);
+  t.notRegex(JSON.stringify(planned([offer()], placed)), /"via"/);
+});
+
+test('a guard that would ignore --calls-via is a gap, and no interface is confirmed', (t) => {
+  const { effects } = planned([offer()], placed, [], { via: viaWg0({ isIgnored: true }) });
+  t.deepEqual(effects.guarded, []);
+  t.like(effects.confirmed[0], { gaps: [ignoredViaGap], via: undefined });
+});
+
+test('a host says why --calls-via refuses the callers that follow the registry', (t) => {
+  t.is(viaWg0()!.problem, undefined);
+  t.regex(viaWg0({ vpn: [] })!.problem!, /wg0 has no address/);
+  t.regex(viaWg0({ published: [second] })!.problem!, /the advertised address is not on wg0/);
+});
+
+test('neither the host nor the guard takes anything but names for --calls-via', (t) => {
+  const { plan } = planned([offer()]);
+  t.notThrows(() => checkCallsVia(['wg0', 'eth0.100', 'br-0123456789ab']));
+  for (const name of ['', 'wg*', 'wg0" accept', '10.8.0.4', '10.8.0.0/24', 'a-very-long-name']) {
+    t.throws(() => checkCallsVia([name]), { message: /--calls-via .*name of a network interface/ });
+    t.throws(() => checkedPlan({ ...plan, doors: [{ ...plan.doors[0], via: { interfaces: [name], id: 1 } }] }));
+  }
 });
