@@ -236,6 +236,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['common/host/run-tool.ts', 'child processes'],
   ['network/virtual/network-tools.ts', 'links, routes and the ledgers'],
   ['network/intentions/real-interfaces.ts', 'the interfaces of this machine'],
+  ['network/intentions/real-listeners.ts', 'the listening sockets of this machine'],
   ['network/intentions/real-machine.ts', 'the users and sockets of this machine'],
   ['network/intentions/guard-socket.ts', 'the connection to the guard'],
   ['network/intentions/guard/host-port.ts', 'a listening socket'],

@@ -260,12 +260,13 @@ export class Knowledge {
   }
 
   #claimsOf(offers: readonly Offer[], inner: readonly string[]): Claim[] {
-    const { addresses, published } = this.#survey.facts;
+    const { addresses, outward = [], published } = this.#survey.facts;
     const [isHeld, isLoopback] = [ownAddressTest([...addresses, ...published, ...inner]), ownAddressTest([])];
     const placesOf = new Map(this.saved.services.map(({ places, service }) => [service, places]));
     const localAddressesOf = (host: string, { port, service }: Offer): readonly string[] => {
       // After a start without the cluster, the host does not know its address, but its ports are open.
-      if (host === '') return published;
+      // With `--calls-via`, they must also be closed if the VPN has never been up.
+      if (host === '') return published.length === 0 && this.#options.callsVia?.length ? outward : published;
       const floats = (address: string): boolean =>
         isHeldElsewhere(placesOf.get(service) ?? [], this.#options.node, { address, port });
       const all = this.#survey.addressesOf(host);

@@ -217,7 +217,10 @@ test('after the guide, calls pass only through the VPN, and the ordinary network
 
   await onAll([data, app], (site) => site.follow('Refuse all other calls'));
   for (const { output, text } of steps.get('Check the result')!.flat()) {
-    const pattern = output.replaceAll('.', '\\.').replace(/ +/g, ' +').replace(/\n?…\n?/g, '.*');
+    const pattern = output
+      .replaceAll('.', '\\.')
+      .replace(/ +/g, ' +')
+      .replace(/\n?…\n?/g, '.*');
     await says(text.replace('rollcall ', ''), new RegExp(pattern, 's'), app);
   }
   await says('intention verify db', /\[fd00::4\]:5432 +refused +refused +ok/, app);

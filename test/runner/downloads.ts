@@ -51,7 +51,7 @@ const downloads: readonly Download[] = [
   ),
   row('the parts for arm64', /^machines\/arm64$/, builds, () => packageParts('arm64')),
   row("npm's packages", /^smoke\/(packages|install)$/, true, offlineNpm),
-  row('the last release', /^upgrade\/rolling/, hasHistory, () => buildRelease(lastRelease)),
+  row('the last release', /^(?:upgrade\/rolling|intentions\/calls-via)/, hasHistory, () => buildRelease(lastRelease)),
   row('the release 0.1.0', /^cluster\/older-member$/, hasHistory, () => buildRelease(releaseWithoutAuth)),
   row('Node.js for Windows', /^smoke\/windows$/, pathOf('wine') !== undefined, windowsNode),
   row('a Debian for one container', /^smoke\/booted-(debian|guard)$/, hasContainers, () => debianRoot('host')),

@@ -57,7 +57,7 @@ export async function readTracked(plan: Plan): Promise<TrackedConnections | unde
   const addresses = hostNetwork.addresses();
   const [verdicts, isOwn] = [new Verdicts(plan, addresses), ownAddressTest(addresses)];
   const { forwarded, translated }: TrackedConnections = { forwarded: [], translated: [] };
-  const ifOutside = outsideRefusals();
+  const ifOutside = outsideRefusals(hostNetwork);
   for await (const line of lines) {
     // The second port is the one that was dialed, and the third the one that was reached.
     const ports = line.includes(' ESTABLISHED ')

@@ -76,7 +76,7 @@ async function findDenied(plan: Plan, translated: readonly Tracked[]): Promise<D
   const sockets = lines.flatMap((line) => parseSocket(line) ?? []);
   const addresses = [...hostNetwork.addresses(), ...new Set(sockets.map(({ local }) => local.address))];
   const [verdicts, isOwn] = [new Verdicts(plan, addresses), ownAddressTest(addresses)];
-  const ifOutside = outsideRefusals();
+  const ifOutside = outsideRefusals(hostNetwork);
   const judge = async ({ local, peer, user }: OpenSocket): Promise<Denied[]> => {
     const way = byEnd.get(keyOf({ place: local, peer }));
     const [dialed, reached] = [way?.client.peer, way?.server.place];

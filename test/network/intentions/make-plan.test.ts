@@ -1,6 +1,7 @@
 import test from 'ava';
 import { callsViaOf, checkCallsVia, ignoredViaGap } from '../../../network/intentions/calls-via.ts';
 import { containerGaps } from '../../../network/intentions/gaps.ts';
+import { outsideRefusals } from '../../../network/intentions/guard/outside-peers.ts';
 import { rulesetOf } from '../../../network/intentions/guard/ruleset.ts';
 import { lostEndpoints } from '../../../network/intentions/known-services.ts';
 import { type KnownService, type MachineFacts, makePlan } from '../../../network/intentions/make-plan.ts';
@@ -255,6 +256,18 @@ test('with --calls-via, each door of the machine judges the interface first, and
   t.is(verdicts.viaDoor(dialed, reached)?.id, plan.doors[0]!.via!.id);
   t.is(verdicts.viaDoor(dialed, dialed), undefined);
   t.notRegex(JSON.stringify(planned([offer()], placed)), /"via"/);
+});
+
+test('an open connection is denied if its answers would leave by another interface, but not without a route', async (t) => {
+  const place = { address: own, port: 5432 };
+  const door = planned([offer()], placed, [], { via: viaWg0() }).verdicts.viaDoor(place, place)!;
+  const routes = new Map(Object.entries({ [remote]: own, '10.0.1.2': second }));
+  const ifOutside = outsideRefusals({
+    interfaces: () => new Map(Object.entries({ wg0: [own], eth0: [second] })),
+    sourceTo: async (peer) => routes.get(peer),
+  });
+  const refusals = await Promise.all([remote, '10.0.1.2', '10.0.9.9'].map((peer) => ifOutside(door, peer)));
+  t.deepEqual(refusals, [undefined, door, undefined]);
 });
 
 test('a guard that would ignore --calls-via is a gap, and no interface is confirmed', (t) => {
