@@ -145,8 +145,9 @@ test('after the guide, calls pass only through the VPN, and the ordinary network
   ];
   await core.machine.start(server).waitFor('ready');
   const admin = readEnvironmentFile(readFileSync(join(core.directory, 'core/admin.env'), 'utf8')).variables;
+  // On a host, a command asks the agent only after its dial timeout.
   const run = (words: string, { machine } = core) =>
-    machine.run([...rollcall, ...words.split(' ')], machine === core.machine ? admin : {});
+    machine.run([...rollcall, ...words.split(' ')], machine === core.machine ? admin : { ETCDCTL_DIAL_TIMEOUT: '2s' });
   const says = async (words: string, pattern: RegExp, site = core): Promise<void> => {
     let output = '';
     await eventually(
