@@ -37,7 +37,8 @@ export function withSettingsHint(error: unknown, { host, endpoints, isAnonymous 
   if (hint === undefined) return error;
   // The default endpoint was only a guess then, so its error would mislead.
   const isGuess = endpoints === undefined && isClosed(host) && error.message.includes(noEndpointText);
-  return new ExitError(error.exitCode, isGuess ? hint : `${error.message}; ${hint}`, { cause: error });
+  const both = hint === loginAdvice ? `${hint}; ${error.message}` : `${error.message}; ${hint}`;
+  return new ExitError(error.exitCode, isGuess ? hint : both, { cause: error });
 }
 
 /** For our own verbs: says what a bare timeout of a call most likely means. Returns other errors unchanged. */
@@ -112,6 +113,7 @@ function tlsFileHint(message: string, { used, path = hostSettingsPath }: HostSet
   const [, flag = '', rest = ''] = /^--(cacert|cert|key) (.*)/s.exec(message) ?? [];
   const variable = used.get(flag);
   if (variable === undefined) return undefined;
+  if (path.endsWith('login.env')) return `${rest}; run "rollcall login" with a new code, or "rollcall logout"`;
   const advice = /EACCES/.test(message)
     ? '; run the command as root, or use a certificate of your own: --endpoints, --cacert, --cert, --key'
     : '';

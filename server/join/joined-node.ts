@@ -79,7 +79,11 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
   const foreignPrefixes = config.foreignLayouts.map(({ prefix }) => prefix);
   const endpoints = (): string[] =>
     joinedEndpoints(node.membership.members, (id) => duties.view.records.coreOf(id) !== undefined);
-  const logins = new Logins({ ...options, connections: options.connections.logins, endpoints, foreignPrefixes });
+  // From the store, which has it also while there is no majority.
+  const acceptsPasswords = (): boolean =>
+    !given.clientCertAuth && node.store.keys.get(passwordsRecord.key())?.live === true;
+  const connections = options.connections.logins;
+  const logins = new Logins({ ...options, acceptsPasswords, connections, endpoints, foreignPrefixes });
   const duties = openCoreDuties({
     ...options,
     foreignPrefixes,
@@ -117,9 +121,6 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
   void node.joined.then(
     () => place === undefined && node.membership.learners.includes(node.identity.memberId) && onReady(),
   );
-  // From the store, which has it also while there is no majority.
-  const acceptsPasswords = (): boolean =>
-    !given.clientCertAuth && node.store.keys.get(passwordsRecord.key())?.live === true;
   const guests = new GuestAccess(node, options.lanes, acceptsPasswords);
   const bodies = new BodyReader(clock, smallBodyBytesMax);
   return {

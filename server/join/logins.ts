@@ -30,6 +30,8 @@ export interface LoginsOptions extends RoleEnvironment {
   readonly connections: LoginConnections;
   readonly foreignPrefixes: readonly string[];
   readonly endpoints: () => string[];
+  /** Whether a password opens etcd's API. If not, it must not open it by way of the dashboard either. */
+  readonly acceptsPasswords: () => boolean;
 }
 
 export class Logins {
@@ -71,6 +73,8 @@ export class Logins {
     if (!node.hasUsers) throw new JoinRefused('authentication is off, so a certificate would allow everything');
     const code = typeof secret === 'string' ? await this.#signIns.find(secret) : undefined;
     const session = code?.kind === 'code' ? (await this.#sessions()).get(code.session ?? '') : undefined;
+    if (session?.user !== undefined && !this.#options.acceptsPasswords())
+      throw new JoinRefused('this cluster accepts no passwords for commands; sign in to the dashboard in another way');
     if (session !== undefined && this.#logins().filter((it) => it.session === session.id).length >= loginsOfSessionMax)
       throw new JoinRefused(
         `a session has at most ${loginsOfSessionMax} logins; sign out of the dashboard to end them`,
@@ -82,7 +86,9 @@ export class Logins {
     const user = loginUserName(session, keyDigest(publicKey));
     const wanted = this.#accessOf(session, user);
     const creation = AuthUserAddRequest.create({ name: user, options: { noPassword: true } });
-    await unless(['userAlreadyExists'], () => node.service.userAdd(creation, ownCall()));
+    // The audit log then says whose user it is.
+    const person = { name: session.name, isLink: undefined, subject: session.signOn?.subject };
+    await unless(['userAlreadyExists'], () => node.service.userAdd(creation, ownCall({ peer: from, person })));
     await this.#store.grant(wanted);
     log.info('somebody has logged in to the command line', { name: session.name, user, from });
     const { expiresMs, name } = session;
@@ -132,7 +138,7 @@ export class Logins {
 
   /** Resolves with the time until the next session with a login expires. */
   async #endOld(): Promise<number | undefined> {
-    const { clock } = this.#options;
+    const { acceptsPasswords, clock } = this.#options;
     this.#sweep.rest(sweepRestMs);
     const logins = this.#logins();
     if (logins.length === 0) return undefined;
@@ -140,7 +146,7 @@ export class Logins {
     let endMs = Number.POSITIVE_INFINITY;
     for (const login of logins) {
       const session = sessions.get(login.session);
-      if (session === undefined) await this.#delete(login);
+      if (session === undefined || (session.user !== undefined && !acceptsPasswords())) await this.#delete(login);
       else if (session.user !== undefined) await this.#copyRoles(session.user.name, login.name);
       endMs = Math.min(endMs, session?.expiresMs ?? endMs);
     }

@@ -144,7 +144,8 @@ test.serial('a login ends with its role, its group, its provider, its password o
     [signOn, 'access revoke --group team'],
     [signOn, 'dashboard revoke anna'],
     [signOn, 'sign-on remove'],
-    [byPassword, 'user delete cleo'],
+    [byPassword, 'auth passwords off'],
+    [() => core.run('auth', 'passwords', 'on').then(() => eventually('a session', byPassword)), 'user delete cleo'],
   ] as const;
   for (const [signIn, command] of ends) {
     await core.run('access', 'grant', '--group=team', 'operator');
@@ -206,5 +207,6 @@ test.serial('a login ends when its session expires, and the audit log has the su
   await logIn(session);
 
   await hasNoLogins();
-  t.regex(readFileSync(audit, 'utf8'), /"user":"anna","subject":"1"/);
+  t.regex(readFileSync(audit, 'utf8'), /"call":"txn","user":"anna","subject":"1"/);
+  t.regex(readFileSync(audit, 'utf8'), /"subject":"1".*"targetUser":"rollcall-login-anna-/);
 });
