@@ -112,7 +112,7 @@ export class Agent implements AgentControl {
     });
     hostAddress.onChange(() => {
       problems.set('address', hostAddress.absence === undefined ? [] : [hostAddress.absence]);
-      table.hostMoved();
+      table.hostMoved(hostAddress.absence);
       publisher.changed();
     });
     followStore({ ...options, table, onProblems: (all) => problems.set('registrations', all) });

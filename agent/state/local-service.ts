@@ -32,6 +32,8 @@ export interface Surroundings {
   readonly node: string;
   readonly locality?: Locality | undefined;
   readonly hostAddress: () => string | undefined;
+  /** Present while the host has lost its address. A check on loopback would not notice that. */
+  readonly addressReport?: () => CheckReport | undefined;
   /** Checks and maintenance of the node. */
   readonly nodeReports: () => readonly CheckReport[];
   readonly isGuarded?: ((definition: ServiceDefinition, address: string) => boolean) | undefined;
@@ -124,9 +126,12 @@ export class Service implements LocalService {
 
   #reports(): readonly CheckReport[] {
     const { maintenance } = this;
+    const { addressReport, hostAddress } = this.#surroundings;
+    const ofAddress = addressReport?.();
     return [
       ...this.checks.filter(isHealthCheck).map(reportOf),
       ...(maintenance === undefined ? [] : [maintenanceReport(this.definition.id, maintenance)]),
+      ...(ofAddress !== undefined && this.address === hostAddress() ? [ofAddress] : []),
       ...this.#surroundings.nodeReports(),
     ];
   }

@@ -6,6 +6,7 @@ import { unreachable } from '../../common/runtime/assert.ts';
 import type { DesiredRecord, RecordChanges } from '../../registry/publish/desired-record.ts';
 import type { StoredKey } from '../../registry/publish/record-calls.ts';
 import type { Locality } from '../../registry/records/instances/locality.ts';
+import { absentAddressCheckId } from '../../registry/records/instances/verdict-advice.ts';
 import type { ChangeNote } from '../../registry/records/journal/change-note.ts';
 import { parseInstance } from '../../registry/records/layouts/key-layout.ts';
 import type { RememberedService, RememberedStates } from '../checks/check-memory.ts';
@@ -60,6 +61,7 @@ export class ServiceTable {
   #sorted: readonly Service[] | undefined;
   #nodeChecks: readonly RunningCheck[] = [];
   #nodeReports: readonly CheckReport[] = [];
+  #addressReport: CheckReport | undefined;
   /** The ids whose records may have changed since the last `takeChanges`. */
   readonly #touched = new Set<string>();
 
@@ -73,6 +75,7 @@ export class ServiceTable {
       node,
       locality: details,
       hostAddress,
+      addressReport: () => this.#addressReport,
       nodeReports,
       isGuarded: options.isGuarded,
       maintenanceOf: (id) => this.row(id).maintenance,
@@ -123,8 +126,14 @@ export class ServiceTable {
     return this.#entries.get(id)?.running?.keyed?.record;
   }
 
-  hostMoved(): void {
+  /** `absence` says why the host no longer has its last address. */
+  hostMoved(absence?: string): void {
+    const isNews = absence !== this.#addressReport?.summary;
+    const check = { id: absentAddressCheckId, name: 'Address', type: 'address', status: 'critical' } as const;
+    if (isNews)
+      this.#addressReport = absence ? { ...check, since: this.#options.clock.wallMs(), summary: absence } : undefined;
     for (const entry of [...this.#entries.values()]) this.#perform(entry, { kind: 'run' });
+    if (isNews) this.#reportsChanged(nodeSubject);
   }
 
   /** `isGuarded` may have other results. */

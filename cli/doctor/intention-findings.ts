@@ -16,7 +16,7 @@ import { isSyncNode } from '../../registry/records/names/node-name.ts';
 import type { Node } from '../../registry/records/nodes/node.ts';
 import { byService } from '../../registry/resolve/split-parts.ts';
 import { listed } from '../format/columns.ts';
-import { guardOf, guardTroubles, isProtected } from '../intentions/guard-state.ts';
+import { guardOf, guardTroubles, isProtected, viaTexts } from '../intentions/guard-state.ts';
 import { repairAdvice } from '../intentions/intention-record.ts';
 import type { Facts } from '../intentions/standing.ts';
 import { readGuardRecordsIfAllowed } from '../reads/guard-read.ts';
@@ -49,12 +49,34 @@ export async function intentionFindings(session: Session, { instances, nodes }: 
     [...intentions].flatMap(([service, intention]) =>
       unguardedFindings({ intention, records, service, instances: services.get(service) ?? [] }),
     ),
+    viaFindings(records, { instances, nodes }, intentions),
   ].flatMap(shortened);
   if (intentions.size === 0) return findings;
   const tokens = tokenFindings(new KnownRecords(await readRowsIfAllowed(session, joinPrefix)), session.clock.wallMs());
   const hasGap = [...records.reports.values()].some(({ confirmed }) => confirmed.some(({ gaps }) => gaps.length > 0));
   if (findings.length > 0 || hasGap) return [...findings, ...tokens];
   return [ok(subject, 'every instance of a service with an intention is guarded'), ...tokens];
+}
+
+/** Leaves out what the agents report themselves. */
+function viaFindings(
+  records: GuardRecords,
+  { instances, nodes }: Registry,
+  intentions: ReadonlyMap<string, Facts['intention']>,
+): Finding[] {
+  const told = new Set(nodes.flatMap(({ name, problems = [] }) => problems.map((text) => `${name}: ${text}`)));
+  const services = byService(instances);
+  return [...intentions].flatMap(([service, { mode }]) =>
+    viaTexts({ records, service }, services.get(service) ?? []).flatMap((text) => {
+      if (told.has(text)) return [];
+      told.add(text);
+      return (mode === 'enforce' ? problem : warning)(
+        subject,
+        text,
+        'start the VPN, or correct the address or --calls-via',
+      );
+    }),
+  );
 }
 
 function guardFindings({ reports }: GuardRecords, nodes: readonly Node[]): Finding[] {

@@ -3,7 +3,7 @@
 
 import { shellWord } from '../../common/shell-word.ts';
 import { guardAdvice, type ReviewedIntention } from '../../network/intentions/refusals.ts';
-import { type GuardRecords, noReport } from '../../network/intentions/review.ts';
+import { type GuardRecords, noReport, viaOf } from '../../network/intentions/review.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
 import type { Confirmation, GuardReport } from '../../registry/records/intentions/guard-records.ts';
 import { isSyncNode } from '../../registry/records/names/node-name.ts';
@@ -76,4 +76,22 @@ function confirmationOn({ records, service }: Subject, node: string): Confirmati
 function troubleOf(records: GuardRecords, node: string): string | undefined {
   const guard = guardOf(records, node);
   return guard === 'running' ? undefined : `${guardTroubles[guard].text}; ${guardTroubles[guard].advice}`;
+}
+
+/** Why `--calls-via` refuses even the allowed callers of a service. */
+export function viaTexts(
+  { records, service }: { readonly records: GuardRecords; readonly service: string },
+  instances: readonly Instance[],
+): string[] {
+  const ofHosts = [...records.reports.keys()].flatMap((node) => {
+    const problem = viaOf(records, service, node)?.problem;
+    const hasPlace = records.places.some((it) => it.service === service && it.node === node);
+    return problem !== undefined && hasPlace ? `${node}: ${problem}` : [];
+  });
+  const ofInstances = instances.flatMap(({ address, id, node }) => {
+    const via = viaOf(records, service, node);
+    if (via?.problem !== undefined || !via?.outside.includes(address)) return [];
+    return `${node}: ${id} is registered at ${address}, but other machines are admitted only through ${via.interfaces.join(' or ')}; register it without an address`;
+  });
+  return [...ofHosts, ...ofInstances];
 }

@@ -14,7 +14,7 @@ import { readGuardRecords } from '../reads/guard-read.ts';
 import { recordedNodes } from '../reads/node-read.ts';
 import { readServiceNames } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
-import { unconfirmedText, unguardedTexts, weakGuardTexts } from './guard-state.ts';
+import { unconfirmedText, unguardedTexts, viaTexts, weakGuardTexts } from './guard-state.ts';
 import { noIntention, readIntention } from './intention-record.ts';
 
 export interface Facts {
@@ -52,6 +52,7 @@ export function standingOf(facts: Facts, nodes: readonly Node[], nowMs: number):
     unconfirmed.map((node) => unconfirmedText(facts, node, registered)),
     weakGuardTexts(facts, unconfirmed),
     unguardedTexts(facts, instances),
+    viaTexts(facts, instances),
   ].flatMap(firstLines);
   const refused = refusalsOf({ ...facts, owners: nodesByAddress(records, nodes) }, nowMs);
   return { ...facts, unconfirmed, refused, problems };

@@ -1,7 +1,9 @@
 // `intention verify`: prints what the instances of a service do with a connection from this machine and user.
 
+import { viaOf } from '../../network/intentions/review.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { failure } from '../exit-error.ts';
+import { listed } from '../format/columns.ts';
 import { followAlias } from '../reads/routing-read.ts';
 import { placeOf } from '../service/place.ts';
 import { printService } from '../service-output.ts';
@@ -23,6 +25,12 @@ export const intentionVerify = defineVerb({
     const [{ mode }, trials] = [facts.intention, await tryInstances(session, facts)];
     const notes = ['UDP is not tested', 'an instance that is down looks like one that refuses, and proves nothing'];
     if (mode === 'log') notes.unshift(`${service} is in the mode log, so everybody is expected to get in`);
+    const nodes = [...new Set(facts.instances.map(({ node }) => node))];
+    const open = nodes.filter((node) => viaOf(facts.records, service, node) === undefined);
+    if (open.length < nodes.length) {
+      notes.push('only another machine can try the addresses outside --calls-via');
+      if (open.length > 0) notes.push(`these hosts admit calls from any interface: ${listed(open)}`);
+    }
     const rows = trials.map((it) => {
       const result = it.untested ? `not tested: ${it.untested}` : differs(it) ? 'DIFFERS' : 'ok';
       return [it.id, placeOf(it), it.expected ?? '-', it.observed ?? '-', result];

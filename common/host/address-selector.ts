@@ -50,7 +50,7 @@ export function parseSelector(
   return interfaces.includes(text) ? { kind: 'interface', text, isGuess: true } : undefined;
 }
 
-/** Prefers the `current` address, and then IPv4. */
+/** Prefers IPv4, and then the `current` address. */
 export function selectAddress(
   { kind, text }: AddressSelector,
   interfaces: InterfaceAddresses,
@@ -59,7 +59,8 @@ export function selectAddress(
   const all = kind === 'interface' ? (interfaces.get(text) ?? []) : [...interfaces.values()].flat();
   const usable = all.flatMap((it) => canonicalAddress(it) ?? []).filter((it) => !isLinkLocal(it));
   const found = kind === 'interface' ? usable : usable.filter(memberTest([text]));
-  const address = found.find((it) => it === current) ?? found.find(isIPv4) ?? found[0];
+  const preferred = found.some(isIPv4) ? found.filter(isIPv4) : found;
+  const address = preferred.find((it) => it === current) ?? preferred[0];
   const place = `${kind === 'interface' ? 'on' : 'in'} the ${kind} ${text}`;
   return { address, reason: address === undefined ? `waiting for an address ${place}` : `it is ${place}` };
 }

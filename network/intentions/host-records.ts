@@ -58,7 +58,7 @@ export function confirmationsOf(
 
 /** Rules 4 and 5 of DESIGN.md. */
 export function callerObstacles(
-  machine: Pick<MachineFacts, 'callers' | 'lacked' | 'published'>,
+  machine: Pick<MachineFacts, 'callers' | 'lacked' | 'published' | 'via'>,
   settings: readonly ResolvedCaller[],
   containers: readonly GuardedContainer[],
   intentions: readonly Intention[],
@@ -78,7 +78,9 @@ export function callerObstacles(
       advice: `add ${caller}=USER to --callers, for the Unix user who runs it, or let root run it in a bridge network`,
     })),
   );
-  const ofAddresses = (machine.lacked ?? []).flatMap((address) =>
+  // While a VPN is down, its address must not be allowed instead.
+  const lacked = machine.via?.problem === undefined ? (machine.lacked ?? []) : [];
+  const ofAddresses = lacked.flatMap((address) =>
     machine.callers
       .filter(({ name }) => allowing(name).some(({ networks }) => !memberTest(networks)(address)))
       .map(({ name: caller }) => ({

@@ -263,13 +263,17 @@ export class Knowledge {
     const { addresses, outward = [], published } = this.#survey.facts;
     const [isHeld, isLoopback] = [ownAddressTest([...addresses, ...published, ...inner]), ownAddressTest([])];
     const placesOf = new Map(this.saved.services.map(({ places, service }) => [service, places]));
+    const [{ callsVia = [] }, byName] = [this.#options, this.#options.machine.addressesByName?.()];
+    const isVpnDown = callsVia.some((name) => !byName?.get(name)?.length);
     const localAddressesOf = (host: string, { port, service }: Offer): readonly string[] => {
       // After a start without the cluster, the host does not know its address, but its ports are open.
       // With `--calls-via`, they must also be closed if the VPN has never been up.
-      if (host === '') return published.length === 0 && this.#options.callsVia?.length ? outward : published;
+      if (host === '') return published.length === 0 && callsVia.length > 0 ? outward : published;
       const floats = (address: string): boolean =>
         isHeldElsewhere(placesOf.get(service) ?? [], this.#options.node, { address, port });
       const all = this.#survey.addressesOf(host);
+      // The address may be that of the VPN, and the port must be closed until that is up.
+      if (isVpnDown && this.#intentions.has(service) && !all.some(isHeld)) return all;
       const found = all.filter(all.some(isHeld) ? isHeld : floats);
       // Other machines know the name of this one by another address.
       return canonicalAddress(host) === undefined && found.some(isLoopback) ? [...found, ...published] : found;

@@ -103,7 +103,9 @@ export function receiving(machine: MachineFacts, known: KnownService, holders: H
     sound,
     reported: {
       ...reported,
-      ...(via?.isIgnored === false && { via: { interfaces: via.interfaces, outside: via.outside } }),
+      ...(via?.isIgnored === false && {
+        via: { interfaces: via.interfaces, outside: via.outside, problem: via.problem },
+      }),
     },
   };
 }

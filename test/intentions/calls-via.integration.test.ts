@@ -39,6 +39,34 @@ testUnless(missing)(
   },
 );
 
+testUnless(missing)(
+  'an instance with an address of its own is closed while the VPN is down, and named if that is outside',
+  async (t) => {
+    const world = await GuardedWorld.create(t);
+    const data = await world.join('data', { flags: ['--calls-via=wg0', '--advertise=wg0'] });
+    const stranger = await world.machine.attach('outside', '10.0.9');
+    await echo(data.machine, [5432]);
+    await data.register('db', 5432, { Address: '10.8.0.2' });
+    await world.run('intention allow 10.0.0.0/8 db --timeout=60s');
+    await world.attempt('intention mode db enforce --force --timeout=60s');
+    await eventually(
+      'the refusal',
+      async () => (await surprises(stranger, [{ host: data.address, port: 5432, passes: false }])).length === 0,
+    );
+
+    await data.machine.shell(
+      'ip link add wg0 type veth peer name other; ip address add 10.8.0.2/24 dev wg0; ip link set other up; ip link set wg0 up',
+    );
+    await world.shows('intention show db', /10\.8\.0\.2:5432 +data +running +wg0/);
+    t.notRegex(await world.run('intention show db'), /problems/);
+    await data.register('db', 5432, { Address: data.address });
+    for (const command of ['intention show db', 'doctor'])
+      await world.shows(command, /data: db is registered at .* only through wg0/);
+    await data.machine.shell('ip link delete wg0');
+    await world.shows('intention show db', /data: --calls-via: wg0 has no address/);
+  },
+);
+
 testUnless(missing ?? missingRelease(lastRelease))(
   'a guard of 0.6.0 does not pass for one that applies it',
   async (t) => {

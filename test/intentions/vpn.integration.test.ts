@@ -291,8 +291,11 @@ test('after the guide, calls pass only through the VPN, and the ordinary network
   await data.tunnel.end('SIGTERM');
   await says('doctor', /host-4: --advertise: waiting for an address on the interface wg0/);
   t.notRegex(await app.api('v1/catalog/service/db'), /10\.0\.0\.4/);
+  const isOffered = async () => (await app.api('v1/health/service/db?passing')).includes('10.8.0.4');
+  await eventually('db fails', async () => !(await isOffered()));
   t.deepEqual(await surprises(app.machine, [...refused, ...calls('10.8.0.4', false)]), []);
   await data.systemctl('wg-quick@wg0');
+  await eventually('db passes', isOffered);
   await prints(client, /echo/);
   await client.end('SIGTERM');
 

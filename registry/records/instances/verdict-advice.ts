@@ -8,6 +8,8 @@ import type { Instance, InstanceCheck } from './instance.ts';
 export const readinessCheckType = 'kubernetes-readiness';
 /** The check that readers add to an instance without a guard, while its intention is enforced. */
 export const unguardedCheckId = '_intention';
+/** The check that an agent adds to the instances at its address, while the interface of `--advertise` lacks that. */
+export const absentAddressCheckId = '_address';
 
 const refusedAdvice = 'nothing listens there: start the service, or correct its address or port';
 
@@ -32,6 +34,7 @@ const causes: readonly (readonly [RegExp, string])[] = [
 /** `check` is not passing. */
 export function checkAdvice({ type, output, id, ofNode }: InstanceCheck): string {
   if (ofNode) return `the check ${id} is about the whole node: look at the machine, not at the service`;
+  if (id === absentAddressCheckId) return 'start the VPN or the interface on its machine';
   if (id === unguardedCheckId)
     return 'start "rollcall guard" on its machine; "rollcall intention show SERVICE" says what is missing';
   if (type === readinessCheckType) return 'Kubernetes decides this: look at the pods with "kubectl describe"';

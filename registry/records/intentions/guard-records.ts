@@ -130,8 +130,8 @@ const confirmation = v.object({
   gaps: texts,
   /** The registered endpoints that have a gap, as `HOST PORT`. Their instances may report a guard nevertheless. */
   exposed: v.optional(texts),
-  /** The `interfaces` of `--calls-via`, if the kernel has that condition, and the machine's addresses `outside` them. */
-  via: v.optional(v.object({ interfaces: texts, outside: texts })),
+  /** The `interfaces` of `--calls-via`, if the kernel has that condition, and the machine's addresses `outside` them. A `problem` says why all callers are refused. */
+  via: v.optional(v.object({ interfaces: texts, outside: texts, problem: field.optionalText })),
   /** Why the host does not confirm a later revision. */
   obstacle: field.optionalText,
 });
