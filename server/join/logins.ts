@@ -39,7 +39,7 @@ export class Logins {
   readonly #store: JoinStore;
   readonly #signIns: SignIns;
   readonly #sweep: Task;
-  /** The users of logins, as of the last sweep and the last connections. */
+  /** The users of logins that have connected to this member. */
   readonly #known = new Set<string>();
 
   constructor(options: LoginsOptions) {
