@@ -56,7 +56,8 @@ export async function startEchoInstance(
   });
   const stop = async (): Promise<void> => {
     if (!server.listening) return;
-    const closed = nextEvent(server.close(), 'close');
+    const closed = nextEvent(server, 'close');
+    server.close();
     for (const socket of sockets) socket.destroy();
     open.clear();
     await closed;
