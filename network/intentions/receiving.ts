@@ -104,7 +104,7 @@ export function receiving(machine: MachineFacts, known: KnownService, holders: H
     reported: {
       ...reported,
       ...(via?.isIgnored === false && {
-        via: { interfaces: via.interfaces, outside: via.outside, problem: via.problem },
+        via: { interfaces: via.interfaces, outside: via.outside, ...(via.problem && { problem: via.problem }) },
       }),
     },
   };

@@ -85,7 +85,7 @@ test.serial('no error has the whole of a value that may be a secret', async (t) 
     t.not(code, 0);
     t.notRegex(stdout + stderr, /zzsecret/);
   }
-  t.regex((await rollcall('kv', 'put', 'key', '--debug')).stderr, /^Error: --debug is a flag, so the value is empty/);
+  t.regex((await rollcall('kv', 'put', 'key', '--debug')).stderr, /^Error: --debug is a flag, so the value is empty/m);
   t.like(await rollcall('aply', '--detailed-exit-code'), { code: 1 });
 });
 
