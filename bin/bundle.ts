@@ -6,6 +6,7 @@
 import { copyFileSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
+import { lateLibraries } from '../common/runtime/late-libraries.ts';
 import { sourceCommit } from './source-commit.ts';
 
 const compiled = join(import.meta.dirname, '..');
@@ -80,6 +81,14 @@ const lateOptions = {
   banner: {},
 } satisfies BuildOptions;
 
+/** Shared files would bring these processes the code of all roles. They read no file that needs a late library. */
+const privilegedOptions = {
+  ...programOptions,
+  entryPoints: [join(compiled, 'bin/privileged.js')],
+  splitting: false,
+  external: [...unbundled, ...Object.keys(lateLibraries)],
+} satisfies BuildOptions;
+
 export interface ProgramFile {
   readonly name: string;
   readonly contents: Buffer;
@@ -95,9 +104,12 @@ export async function programFiles(
     'process.env.NODE_ENV': JSON.stringify('production'),
   };
   const plugins = [lazyExports, ...(options.plugins ?? [])];
-  const results = await Promise.all(
-    [programOptions, lateOptions].map((each) => build({ ...each, ...options, define, plugins, write: false })),
-  );
+  const common = { ...options, define, plugins, write: false } as const;
+  const results = await Promise.all([
+    build({ ...programOptions, ...common }),
+    build({ ...lateOptions, ...common }),
+    build({ ...privilegedOptions, ...common, external: privilegedOptions.external }),
+  ]);
   const modules = results
     .flatMap(({ outputFiles }) => outputFiles)
     .map(({ path, contents }) => ({ name: basename(path), contents: Buffer.from(contents) }));

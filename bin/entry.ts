@@ -1,6 +1,6 @@
 // The first module of the bundled program. It prints a help text that the build has rendered
 // (help-texts.ts), because loading the program takes several times as long as starting Node.js.
-// For everything else, it loads main.ts.
+// For everything else, it loads main.ts or privileged.ts.
 
 import { readFileSync } from 'node:fs';
 import { installFatalHandlers, writeOutput } from './process-shell.ts';
@@ -13,9 +13,16 @@ function renderedHelp(argv: readonly string[]): string | undefined {
   return new Map(texts).get(command);
 }
 
+/** main.ts has the same commands, with the examples for their help. */
+function isPrivileged(argv: readonly string[]): boolean {
+  const [word, second] = argv;
+  if (argv.includes('--help') || argv.includes('-h')) return false;
+  return word === 'guard' || (word === 'virtual' && second === 'maintain');
+}
+
 const help = renderedHelp(process.argv.slice(2));
-if (help === undefined) await import('./main.ts');
-else {
+if (help !== undefined) {
   installFatalHandlers('rollcall', { serves: false });
   writeOutput(help);
-}
+} else if (isPrivileged(process.argv.slice(2))) await import(new URL('privileged.js', import.meta.url).href);
+else await import('./main.ts');

@@ -6,10 +6,10 @@ import { loadOptions } from '../common/config/load-options.ts';
 import { defineOptions, type OptionValues } from '../common/config/option.ts';
 import { flagsHelp } from '../common/config/option-text.ts';
 import { runTool } from '../common/host/run-tool.ts';
+import { stderrLogger } from '../common/log-lines.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { type RunningRole, StartError, UsageError } from '../common/runtime/role.ts';
 import type { TaskEnvironment } from '../common/runtime/tasks/task.ts';
-import { createLogger } from '../common/winston-log.ts';
 import { userIdOf } from '../network/intentions/accounts.ts';
 import { effectivePlan, Guard } from '../network/intentions/guard/guard.ts';
 import { GuardFiles, readSshPorts } from '../network/intentions/guard/guard-files.ts';
@@ -67,7 +67,7 @@ export async function runGuard(argv: readonly string[], { clock, random, shell }
     socket: resolve(socket),
     hostUser,
   };
-  const log = createLogger({ level: 'info', format: 'text', outputs: [], clock });
+  const log = stderrLogger(clock);
   for (const warning of loaded.warnings) log.warn(warning);
   // The host must be able to enter the directory of the socket, and nobody else to connect.
   process.umask(0o022);

@@ -1,34 +1,20 @@
-// The composition root of the command line: selects the command and turns its result into an exit
-// code. All code is loaded on demand, so that `rollcall get` loads no server code.
+// The composition root of the command line: selects the command, which run-process.ts runs.
+// All code is loaded on demand, so that `rollcall get` loads no server code.
 
-import { join } from 'node:path';
-import { withoutJoinTokens } from '../access/trust/join-token.ts';
 import { consulModesIn } from '../cli/consul/mode-flags.ts';
 import { withExamples } from '../cli/examples.ts';
 import { failureCode } from '../cli/exit-error.ts';
-import { givenValues, withoutLines, withoutValues } from '../common/config/rejected-values.ts';
-import { keepTicksFast } from '../common/runtime/process/keep-ticks-fast.ts';
 import { realClock } from '../common/runtime/real-clock.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { systemRandom } from '../common/runtime/system-random.ts';
 import { versionText } from '../common/version-text.ts';
 import { withCommandFirst } from './command-first.ts';
-import { prepareFirstProcess } from './first-process.ts';
 import { syncHelp } from './help.ts';
-import { withoutSecrets } from './hidden-secrets.ts';
-import { usersLibraryPath } from './library-path.ts';
-import {
-  complain,
-  failureOf,
-  installFatalHandlers,
-  nameProcess,
-  type ProcessShell,
-  processShell,
-} from './process-shell.ts';
+import { type ProcessShell, processShell } from './process-shell.ts';
 import { rawArguments } from './raw-arguments.ts';
 import { roleNames, syncNames } from './roles.ts';
+import { runProcess } from './run-process.ts';
 import type { RunContext } from './run-role.ts';
-import { verbEnvironment } from './verb-environment.ts';
 
 /** Commands print their help through it, and so get their examples. */
 const shell: ProcessShell = { ...processShell, print: (text) => processShell.print(withExamples(text)) };
@@ -44,6 +30,7 @@ async function dispatch(argv: readonly string[]): Promise<number> {
   if (isConsulMode(argv)) {
     const { runConsulMode } = await import('../cli/consul-modes.ts');
     const { registeredRecords } = await import('../agent/external/registered-records.ts');
+    const { verbEnvironment } = await import('./verb-environment.ts');
     return runConsulMode(rest.slice(1), verbEnvironment(context, []), registeredRecords);
   }
   if (word === 'sync') return dispatchSync(rest);
@@ -62,6 +49,7 @@ async function dispatch(argv: readonly string[]): Promise<number> {
   }
   // etcdctl's global flags may come before the verb.
   if (word.startsWith('-') || isVerb(word)) {
+    const { verbEnvironment } = await import('./verb-environment.ts');
     return runVerb(argv, verbEnvironment(context, [...roleNames, ...ownCommands]));
   }
   const { unknownCommand } = await import('../cli/command-hints.ts');
@@ -97,25 +85,11 @@ function commandOf(argv: readonly string[]): string {
   return serves(argv) ? `rollcall ${argv[0]}` : 'rollcall';
 }
 
-const libraryPath = usersLibraryPath(process.env.LD_LIBRARY_PATH, join(import.meta.dirname, '../lib'));
-if (libraryPath === undefined) delete process.env.LD_LIBRARY_PATH;
-else process.env.LD_LIBRARY_PATH = libraryPath;
 const argv = await withCommandFirst(rawArguments(process.argv.slice(2)), [...roleNames, ...ownCommands]);
-const shown = withoutSecrets(argv);
-// On Linux, this overwrites the command line in the process list.
-if (shown !== undefined) process.title = ['rollcall', ...shown].join(' ');
-nameProcess('rollcall');
-installFatalHandlers(commandOf(argv), { serves: serves(argv) });
-if (serves(argv)) keepTicksFast();
-await prepareFirstProcess(complain);
-try {
-  process.exitCode = await dispatch(argv);
-} catch (error) {
-  const failure = failureOf(error, commandOf(argv));
-  const shortened = error instanceof UsageError ? withoutValues : withoutLines;
-  complain(withoutJoinTokens(shortened(failure.text, givenValues(argv, process.env))));
-  process.exitCode = failureCode(argv, failure.exitCode);
-}
-// Exits even if a stopped role still has timers or sockets. If stdout is a pipe, it is flushed
-// first. A failure of that is reported after the callback.
-process.stdout.write('', (error) => (error ? setImmediate(() => process.exit()) : process.exit()));
+await runProcess({
+  name: commandOf(argv),
+  argv,
+  serves: serves(argv),
+  run: () => dispatch(argv),
+  failureCode: (usual) => failureCode(argv, usual),
+});

@@ -2,10 +2,10 @@
 // runs for as long as the machine does, and the code of all verbs would stay in its memory.
 
 import { loadOptions } from '../common/config/load-options.ts';
+import { stderrLogger } from '../common/log-lines.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { type RunningRole, StartError } from '../common/runtime/role.ts';
 import type { TaskEnvironment } from '../common/runtime/tasks/task.ts';
-import { createLogger } from '../common/winston-log.ts';
 import { checkPrivilege, hasChain, listTable, loadScript, readNftVersion, tableWatch } from '../network/nft/nft.ts';
 import { restoreBridge } from '../network/virtual/bridge.ts';
 import { hasBridge, readSetup } from '../network/virtual/network-tools.ts';
@@ -24,7 +24,7 @@ It runs until it is stopped, and follows the last "rollcall virtual setup". The 
 
 export async function runMaintain(argv: readonly string[], { clock, random, shell }: RunContext): Promise<number> {
   if (loadOptions({}, { argv, env: {}, prefixes: [] }).wantsHelp) return shell.print(help);
-  const log = createLogger({ level: 'info', format: 'text', outputs: [], clock });
+  const log = stderrLogger(clock);
   return supervise({
     start: () =>
       start({ clock, log, random }).catch((cause) => Promise.reject(new StartError(messageOf(cause), { cause }))),

@@ -1,16 +1,15 @@
 // Implements Logger with winston: lines of text (`time LEVEL message key=value`) or JSON objects
 // with the field names of etcd's logs (level, ts, msg). bin/ creates it from the logging options;
-// all other code takes a Logger. No line has the secrets of a URL.
+// all other code takes a Logger.
 
 import { openSync, writeSync } from 'node:fs';
 import { Writable } from 'node:stream';
 import winston from 'winston';
-import type { LogFields, Logger, LogLevel } from './log.ts';
-import { fieldsText, type LogFeed, type LogLine, lineJson } from './log-feed.ts';
-import { printableLine } from './printable-text.ts';
+import type { Logger } from './log.ts';
+import { type LogFeed, type LogLine, lineJson } from './log-feed.ts';
+import { lineLogger, textLine } from './log-lines.ts';
 import type { Clock } from './runtime/clock.ts';
 import { messageOf } from './runtime/error-text.ts';
-import { maskUrls } from './runtime/mask-urls.ts';
 import { UsageError } from './runtime/role.ts';
 
 export interface LogOptions {
@@ -29,17 +28,14 @@ export function createLogger(options: LogOptions): Logger {
   const logger = winston.createLogger({
     level: options.level === 'panic' || options.level === 'fatal' ? 'error' : options.level,
     levels: { error: 0, warn: 1, info: 2, debug: 3 },
-    format: winston.format.printf((info) =>
-      format({
-        time: new Date(options.clock.wallMs()).toISOString(),
-        level: info.level as LogLevel,
-        message: String(info.message),
-        fields: info.fields as LogFields,
-      }),
-    ),
+    format: winston.format.printf(({ line }) => format(line as LogLine)),
     transports: transports(options.outputs),
   });
-  return wrap(logger, options, {});
+  return lineLogger({
+    ...options,
+    wants: (level) => logger.isLevelEnabled(level),
+    write: (line) => logger.log(line.level, { message: line.message, line }),
+  });
 }
 
 /** etcd's names for stderr. systemd takes it to the journal. */
@@ -83,27 +79,4 @@ function appendTo(path: string): Writable {
 
 function jsonLine({ time, level, message, fields }: LogLine): string {
   return lineJson({ level, ts: time, msg: message, ...fields });
-}
-
-function textLine({ time, level, message, fields }: LogLine): string {
-  return `${time} ${level.toUpperCase().padEnd(5)} ${printableLine(message)}${fieldsText(fields)}`;
-}
-
-function wrap(logger: winston.Logger, options: LogOptions, bound: LogFields): Logger {
-  const at = (level: LogLevel) => (message: string, fields?: LogFields) => {
-    const [isWritten, isFollowed] = [logger.isLevelEnabled(level), options.feed?.wants(level) === true];
-    if (!isWritten && !isFollowed) return;
-    const pairs = Object.entries({ ...bound, ...fields });
-    const masked = pairs.map(([name, value]) => [name, typeof value === 'string' ? maskUrls(value) : value]);
-    const content = { message: maskUrls(message), fields: Object.fromEntries(masked) };
-    if (isFollowed) options.feed?.add({ time: new Date(options.clock.wallMs()).toISOString(), level, ...content });
-    if (isWritten) logger.log(level, content);
-  };
-  return {
-    error: at('error'),
-    warn: at('warn'),
-    info: at('info'),
-    debug: at('debug'),
-    child: (fields) => wrap(logger, options, { ...bound, ...fields }),
-  };
 }

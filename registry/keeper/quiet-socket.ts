@@ -6,7 +6,7 @@ import { constants } from 'node:os';
 import { getSystemErrorName } from 'node:util';
 import { socketCalls, socketLevel, socketName, streamLikeNode } from '../../common/port/listener/socket-calls.ts';
 import type { CLibrary } from '../../common/runtime/process/c-library.ts';
-import { probeSegmentBytes } from '../records/intentions/guard-records.ts';
+import { probeSegmentBytes } from '../records/intentions/probe-segments.ts';
 
 export interface QuietSocket {
   /** Whether the server has yet to answer the SYN. */

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { messagesOf } from '../../network/intentions/guard-socket.ts';
 import { digestOf, emptyPlan } from '../../network/intentions/plan.ts';
 import { Verdicts } from '../../network/intentions/verdict.ts';
-import { probeSegmentBytes, testSegmentBytes } from '../../registry/records/intentions/guard-records.ts';
+import { probeSegmentBytes, testSegmentBytes } from '../../registry/records/intentions/probe-segments.ts';
 import { eventually } from '../harness/eventually.ts';
 import fc from '../harness/fast-check.ts';
 import { IsolatedMachine, missingIsolation } from '../harness/isolated-machine.ts';

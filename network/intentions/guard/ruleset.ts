@@ -14,11 +14,8 @@
 // Dynamic sets ("notes") record the denied senders, which the guard reads. `knocked` and `led` list the ports with news.
 
 import { contains, memberTest, parseNetwork } from '../../../common/host/network.ts';
-import {
-  type Endpoint,
-  probeSegmentBytes,
-  testSegmentBytes,
-} from '../../../registry/records/intentions/guard-records.ts';
+import type { Endpoint } from '../../../registry/records/intentions/guard-records.ts';
+import { probeSegmentBytes, testSegmentBytes } from '../../../registry/records/intentions/probe-segments.ts';
 import { deleteTable, flushTable } from '../../nft/script.ts';
 import { type Detour, digestOf, type FirewallRule, type Plan } from '../plan.ts';
 

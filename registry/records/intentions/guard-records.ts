@@ -9,11 +9,6 @@ import { isWholeIn } from '../../../common/runtime/parsed-values.ts';
 import { declareKey, declareRecord, defaultPrefix } from '../declaration.ts';
 import type { Lifetime } from '../lifetimes.ts';
 
-/** The segment size that the SYN of a probe announces. No link has it, and firewalls take only smaller ones for attacks. */
-export const probeSegmentBytes = 537;
-/** The segment size of a probe that tests a guard. The guard judges it as any caller, also if it comes from a core node. */
-export const testSegmentBytes = 538;
-
 export interface Endpoint {
   readonly address: string;
   readonly port: number;
