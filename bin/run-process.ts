@@ -1,11 +1,17 @@
 // What every command has around it: the name and command line of its process, the handlers of fatal
-// errors, the text of a failure, and the exit. main.ts and privileged.ts say which command runs.
+// errors, the return of free memory, the text of a failure, and the exit.
+// main.ts and privileged.ts say which command runs.
 
 import { join } from 'node:path';
 import { withoutJoinTokens } from '../access/trust/join-token.ts';
 import { givenValues, withoutLines, withoutValues } from '../common/config/rejected-values.ts';
+import { silentLogger } from '../common/log.ts';
+import { returnFreeMemory } from '../common/runtime/process/free-memory.ts';
 import { keepTicksFast } from '../common/runtime/process/keep-ticks-fast.ts';
+import { processMemory } from '../common/runtime/process/process-memory.ts';
+import { realClock } from '../common/runtime/real-clock.ts';
 import { UsageError } from '../common/runtime/role.ts';
+import { systemRandom } from '../common/runtime/system-random.ts';
 import { prepareFirstProcess } from './first-process.ts';
 import { withoutSecrets } from './hidden-secrets.ts';
 import { usersLibraryPath } from './library-path.ts';
@@ -33,7 +39,10 @@ export async function runProcess({ argv, failureCode, name, run, serves }: Proce
   if (shown !== undefined) process.title = ['rollcall', ...shown].join(' ');
   nameProcess('rollcall');
   installFatalHandlers(name, { serves });
-  if (serves) keepTicksFast();
+  if (serves) {
+    keepTicksFast();
+    returnFreeMemory(processMemory, { clock: realClock, random: systemRandom, log: silentLogger });
+  }
   await prepareFirstProcess(complain);
   try {
     process.exitCode = await run();

@@ -17,8 +17,6 @@ import { type ServedService, serveService } from '../common/port/serve/serve-ser
 import { addV2KeysRoutes } from '../common/port/v2-api/keys/v2-keys-routes.ts';
 import { addV2MembersRoutes } from '../common/port/v2-api/v2-members-routes.ts';
 import { collectGarbage } from '../common/runtime/process/collect-garbage.ts';
-import { returnFreeMemory } from '../common/runtime/process/free-memory.ts';
-import { processMemory } from '../common/runtime/process/process-memory.ts';
 import type { RoleEnvironment, RunningRole } from '../common/runtime/role.ts';
 import type { ServerTls } from '../common/tls/server-tls.ts';
 import { apiVersion, productVersion } from '../common/version.ts';
@@ -264,10 +262,8 @@ function running(
   { node, transport, served, pages, peers, dashboard, joined, unfollow }: Parts,
 ): RunningMember {
   const sweep = startSweep(node, environment);
-  const freeing = returnFreeMemory(processMemory, environment);
   const stop = async (): Promise<void> => {
     sweep.close();
-    void freeing.stop();
     await joined?.close();
     await node.handOver();
     // A single member leaves its listening sockets with systemd, so clients wait for its next process.
