@@ -2,11 +2,14 @@
 // runs for as long as the machine does, and the code of all verbs would stay in its memory.
 
 import { loadOptions } from '../common/config/load-options.ts';
+import { kernelChanges } from '../common/host/kernel-changes.ts';
+import { netlinkChannels } from '../common/host/netlink.ts';
 import { stderrLogger } from '../common/log-lines.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { type RunningRole, StartError } from '../common/runtime/role.ts';
 import type { TaskEnvironment } from '../common/runtime/tasks/task.ts';
-import { checkPrivilege, hasChain, listTable, loadScript, readNftVersion, tableWatch } from '../network/nft/nft.ts';
+import { checkPrivilege, hasChain, listTable, loadScript, readNftVersion } from '../network/nft/nft.ts';
+import { tableWatch } from '../network/nft/table-watch.ts';
 import { restoreBridge } from '../network/virtual/bridge.ts';
 import { hasBridge, readSetup } from '../network/virtual/network-tools.ts';
 import { table } from '../network/virtual/ruleset.ts';
@@ -39,7 +42,9 @@ async function start(environment: TaskEnvironment): Promise<RunningRole> {
   await checkPrivilege('this command');
   const nftVersion = await readNftVersion();
   if (!hasBridge()) environment.log.info('waiting for "rollcall virtual setup"');
+  const { firewallEvents, interfaceEvents, routeEvents } = netlinkChannels;
   const machine = {
+    mayHaveChanged: kernelChanges(firewallEvents, interfaceEvents, routeEvents),
     nftVersion,
     hasBridge,
     restoreBridge,

@@ -234,6 +234,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['common/port/listener/socket-store.ts', 'systemd'],
   ['common/port/listener/parcel-queue.ts', 'sockets and a file in memory'],
   ['common/host/run-tool.ts', 'child processes'],
+  ['common/host/netlink.ts', 'netlink sockets'],
   ['network/virtual/network-tools.ts', 'links, routes and the ledgers'],
   ['network/intentions/real-interfaces.ts', 'the interfaces of this machine'],
   ['network/intentions/real-listeners.ts', 'the listening sockets of this machine'],

@@ -63,7 +63,11 @@ export function socketTablePlace(text: string): { readonly address: string; read
 
 /** Each group of four octets is in reverse. */
 function socketTableAddress(hex: string): string {
-  const octets = (hex.match(/.{8}/g) ?? []).flatMap((word) => [...Buffer.from(word, 'hex')].reverse());
+  return addressOfOctets((hex.match(/.{8}/g) ?? []).flatMap((word) => [...Buffer.from(word, 'hex')].reverse()));
+}
+
+/** The usual text of 4 or 16 octets. An IPv4 address that is mapped to IPv6 gets the text of IPv4. */
+export function addressOfOctets(octets: readonly number[]): string {
   if (octets.length === 4) return octets.join('.');
   const groups = Array.from({ length: 8 }, (_, index) =>
     ((octets[2 * index]! << 8) | octets[2 * index + 1]!).toString(16),

@@ -184,7 +184,7 @@ export class Survey {
 const leavingMs = 4_000;
 /** Further ones are neither places nor addresses of callers, except for those that are `published`. */
 const outwardMax = 32;
-const linkLocal = ['169.254.0.0/16', 'fe80::/10'];
+const isLinkLocal = memberTest(['169.254.0.0/16', 'fe80::/10']);
 
 interface MachineAddresses {
   /** All that it has now, except for loopback. */
@@ -228,7 +228,7 @@ export function nextAddresses(
   if (interfaces.length === 0) return { ...last, published, outward: distinct([last.outward ?? [], published].flat()) };
 
   const addresses = distinct(interfaces.flat().filter((it) => !isLoopback(it)));
-  const [isShared, isLinkLocal] = [memberTest(shared), memberTest(linkLocal)];
+  const isShared = memberTest(shared);
   const present = addresses.filter((it) => !isLinkLocal(it) && (!isShared(it) || beside?.includes(it)));
   const sighted = new Map([
     ...[...last.sighted].filter(([, atMs]) => nowMs - atMs < leavingMs),

@@ -4,11 +4,6 @@
 import { spawn } from 'node:child_process';
 import { type Command, runTool, toolEnvironment } from '../../common/host/run-tool.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
-
-/** `nft monitor` does not say when it begins to listen. It first reads the whole firewall. */
-const listensAfterMs = [500, 5_000] as const;
-const retry = { minMs: 50, maxMs: 2_000 } as const;
 
 export interface ListedTable {
   readonly chains: readonly string[];
@@ -81,27 +76,8 @@ export async function checkPrivilege(who: string): Promise<void> {
   });
 }
 
-/** Calls `onChange` with true when rules of the table have changed, and with false when it may have missed that. */
-export function tableWatch(environment: TaskEnvironment, table: string, onChange: (isSeen: boolean) => void): Task {
-  const { clock } = environment;
-  const task: Task = new Task(environment, {
-    name: 'watch the firewall',
-    retry,
-    isPatient: true,
-    run() {
-      // These outlast the monitor, so one that always ends at once leads to polling.
-      for (const ms of listensAfterMs) clock.after(ms, () => onChange(false));
-      const lasting = clock.after(listensAfterMs[1], () => {
-        task.worked();
-        task.resetPauses();
-      });
-      return monitor(table, onChange, task.signal).finally(() => lasting.cancel());
-    },
-  });
-  return task;
-}
-
-function monitor(table: string, onChange: (isSeen: boolean) => void, signal: AbortSignal): Promise<never> {
+/** For table-watch.ts. Rejects when the monitor has ended. */
+export function monitorRules(table: string, onChange: (isSeen: boolean) => void, signal: AbortSignal): Promise<never> {
   return new Promise((_, reject) => {
     // The end of its input ends the monitor, so it does not outlive a process that is killed.
     const script = 'exec 3<&0; (read -r _ <&3; kill 0) & exec nft monitor rules';

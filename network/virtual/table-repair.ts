@@ -6,7 +6,7 @@ import type { ListedTable } from '../nft/nft.ts';
 import type { Setup } from './machine-setup.ts';
 import { type NatRuleset, rulesetOf, table, withoutTable } from './ruleset.ts';
 
-/** For a change that the monitor has missed. */
+/** For a change of the bridge, and one of the table that the watch has missed. */
 const auditMs = 30_000;
 /** Limits the cost of a program that keeps changing the table. */
 const restMs = 100;
@@ -17,6 +17,8 @@ const retry = { minMs: 50, maxMs: 10_000 } as const;
 export interface RepairedMachine {
   /** The output of `nft --version`. */
   readonly nftVersion: string;
+  /** Whether a link, an address, a route or the firewall may have changed since the last call. */
+  mayHaveChanged(): boolean;
   hasBridge(): boolean;
   restoreBridge(): Promise<boolean>;
   readSetup(): Promise<Setup | undefined>;
@@ -32,6 +34,8 @@ export class TableRepair {
   readonly #machine: RepairedMachine;
   /** Its rules have changed since they were last counted. */
   #isTouched = true;
+  /** The last run has left the machine with all that it should have. */
+  #isSettled = false;
 
   constructor(environment: TaskEnvironment, machine: RepairedMachine) {
     this.#environment = environment;
@@ -49,13 +53,16 @@ export class TableRepair {
   async #run(): Promise<number> {
     const machine = this.#machine;
     this.task.rest(restMs);
+    if (!machine.mayHaveChanged() && this.#isSettled && !this.#isTouched) return auditMs;
+    this.#isSettled = false;
     if (await machine.restoreBridge()) this.#environment.log.info('restored the address and the route of the bridge');
     const setup = await machine.readSetup();
     if (setup === undefined && machine.hasBridge()) return unfinishedMs;
     const isTouched = this.#isTouched;
     this.#isTouched = false;
     try {
-      await (setup === undefined ? this.#remove() : this.#restore(setup, isTouched));
+      if (setup === undefined) await this.#remove();
+      this.#isSettled = setup === undefined || (await this.#restore(setup, isTouched));
     } catch (error) {
       this.#isTouched ||= isTouched;
       throw error;
@@ -69,14 +76,18 @@ export class TableRepair {
     this.#environment.log.info('removed the table rollcall: this machine has no set-up for virtual addresses');
   }
 
-  async #restore(setup: Setup, isTouched: boolean): Promise<void> {
+  /** Resolves with false if the machine has only the basic rules. */
+  async #restore(setup: Setup, isTouched: boolean): Promise<boolean> {
     const { nftVersion } = this.#machine;
+    let isFull = true;
     const isNew = await this.#ensure(rulesetOf(setup, { nftVersion }), isTouched).catch(async (error: unknown) => {
       // Only a refusal by nft has an exit code. A timeout is no reason for fewer rules.
       if (typeof (error as { code?: unknown }).code !== 'number') throw error;
+      isFull = false;
       await this.#ensure(rulesetOf(setup, { isBasic: true }), isTouched);
     });
     if (isNew) await this.#machine.restoreTranslations(setup, nftVersion);
+    return isFull;
   }
 
   /** Resolves with whether the table may be new. A firewall that was saved with it brings its rules back, but not its memory. */

@@ -17,6 +17,7 @@ import { echo, isAlive, session, surprises } from './programs.ts';
 const test = testUnless(missingIsolation('ss'));
 const own = ['10.1.0.1', '10.2.0.1', 'fd00::1'];
 const db = { host: '10.1.0.1', port: 5432 };
+const withoutKoffi = { NODE_OPTIONS: '--no-addons' };
 const door = (fields) => ({
   id: 1,
   isEnforced: true,
@@ -31,7 +32,7 @@ const door = (fields) => ({
 const planOf = (...doors) => ({ ...emptyPlan, trusted: [0], doors: doors.map(door) });
 
 /** A guarded machine between a neighbor and a container. */
-async function arrange(t) {
+async function arrange(t, firstEnv?) {
   const machine = await IsolatedMachine.create(t);
   const [neighbor, container] = [await machine.attach('lan', '10.1.0'), await machine.attach('inner', '10.2.0')];
   await machine.shell('echo 1 > /proc/sys/net/ipv4/ip_forward; ip address add fd00::1/64 dev lan nodad');
@@ -60,7 +61,19 @@ async function arrange(t) {
   };
   const command = (word, env?) => machine.run([...argv, word], env);
   const expect = async (passes) => t.deepEqual(await surprises(neighbor, [{ ...db, passes }]), []);
-  return { machine, neighbor, container, directory, data, argv, command, expect, link, start, ...(await start()) };
+  return {
+    machine,
+    neighbor,
+    container,
+    directory,
+    data,
+    argv,
+    command,
+    expect,
+    link,
+    start,
+    ...(await start(firstEnv)),
+  };
 }
 
 test.serial('the kernel does with generated plans what their verdicts say', async (t) => {
@@ -338,8 +351,8 @@ test('an outgoing connection from the number of a guarded port works, also throu
   t.true(await isAlive(open));
 });
 
-test('the plan outlives a reload of the firewall, an old saved ruleset, the guard and a reboot', async (t) => {
-  const { apply, directory, expect, guard, machine, neighbor, start } = await arrange(t);
+async function outlivesReloads(t, env) {
+  const { apply, directory, expect, guard, machine, neighbor, start } = await arrange(t, env);
   await echo(machine, [5432]);
   await apply({
     ...planOf({ sources: ['10.1.0.2'], ports: [5432, 40_000] }),
@@ -361,15 +374,61 @@ test('the plan outlives a reload of the firewall, an old saved ruleset, the guar
     await intruder.ended;
     await expect(false);
   }
-  const [monitor] = /\d+/.exec(readFileSync(`/proc/${guard.pid}/task/${guard.pid}/children`, 'utf8'));
+  const children = readFileSync(`/proc/${guard.pid}/task/${guard.pid}/children`, 'utf8').match(/\d+/g) ?? [];
   await guard.end('SIGKILL');
-  await eventually('its monitor ends', () => !existsSync(`/proc/${monitor}/exe`));
+  await eventually('its children end', () => children.every((child) => !existsSync(`/proc/${child}/exe`)));
   await expect(false);
   rmSync(join(directory, 'run'), { recursive: true });
   await machine.shell('nft flush ruleset');
   await expect(true);
-  await start();
+  await start(env);
   await expect(false);
+}
+
+test('the plan outlives a reload of the firewall, an old saved ruleset, the guard and a reboot', outlivesReloads, {});
+test('the plan outlives all that also without koffi, when nft watches', outlivesReloads, withoutKoffi);
+
+test('the guard restores a dormant table, and one whose loss is among more events than its socket holds', async (t) => {
+  const { apply, directory, guard, machine } = await arrange(t);
+  await apply(planOf({}));
+  const listing = 'nft list table inet rollcall_guard 2>&1 || true';
+  const intact = await machine.shell(listing);
+  const flood = join(directory, 'flood.nft');
+  const rules = Array.from({ length: 5_000 }, (_, at) => `tcp dport ${at + 1} accept`).join('\n');
+  writeFileSync(flood, `table ip other { chain many {\n${rules}\n}\n}\ndelete table inet rollcall_guard\n`);
+
+  for (const loss of [
+    "nft 'add table inet rollcall_guard { flags dormant; }'",
+    `nft -f ${flood}`,
+    'nft flush ruleset',
+  ]) {
+    guard.child.kill('SIGSTOP');
+    await machine.shell(loss).finally(() => guard.child.kill('SIGCONT'));
+    // Sooner than the next audit.
+    await eventually(loss, async () => (await machine.shell(listing)) === intact, 20_000);
+  }
+});
+
+test('the guard starts a program only if a packet was denied, and reports the same without koffi', async (t) => {
+  const { directory, guard, machine, neighbor, start } = await arrange(t);
+  await guard.end('SIGTERM');
+  await echo(machine, [5432]);
+  const calls = join(directory, 'calls');
+  const nft = (await machine.shell('PATH=/usr/sbin:/sbin:/usr/bin command -v nft')).trim();
+  writeFileSync(join(directory, 'nft'), `#!/bin/sh\necho "$*" >> ${calls}\nexec ${nft} "$@"\n`, { mode: 0o755 });
+  const setsRead = () => readFileSync(calls, 'utf8').match(/list set/g)?.length ?? 0;
+
+  for (const env of [{}, withoutKoffi]) {
+    await machine.shell('nft flush ruleset');
+    const { apply, ask, guard } = await start({ ...env, PATH: `${directory}:${process.env.PATH}` });
+    await apply(planOf({}));
+    const before = setsRead();
+    for (let asked = 0; asked < 3; asked++) t.deepEqual((await ask()).knocks, []);
+    t.is(setsRead() > before, env === withoutKoffi);
+    await surprises(neighbor, [{ ...db, passes: false }]);
+    t.like((await ask()).knocks, [{ door: 1, sender: '10.1.0.2' }]);
+    await guard.end('SIGTERM');
+  }
 });
 
 test('one command opens the machine, with or without a guard, until another closes it', async (t) => {

@@ -225,6 +225,61 @@ test('a link without a carrier keeps its addresses, and those of loopback and of
   t.deepEqual(JSON.parse(stdout), [both, ['10.2.0.0/24', '10.9.9.9'], both, ['10.1.0.2'], []]);
 });
 
+test('a change of the interfaces shows at the next look, also after looks without a change', async (t) => {
+  const machine = await IsolatedMachine.create(t);
+  await machine.shell('mount -t sysfs none /sys; ip link add far up type veth peer eth1; ip link set eth1 up');
+  const program = `import { RealInterfaces } from '${new URL('../../network/intentions/real-interfaces.js', import.meta.url)}';
+    import { execSync } from 'node:child_process';
+    const real = new RealInterfaces(), seen = [];
+    const until = (state) => 'until grep -q ' + state + ' /sys/class/net/eth1/operstate; do sleep 0.1; done';
+    const many = 'seq 2000 | sed "s/.*/link set far alias a&/" | ip -batch -; ';
+    for (const change of [until('up') + '; ip address add 10.1.0.2/24 dev eth1', 'ip link set eth1 arp off',
+      many + 'ip address add 10.1.0.3/24 dev eth1', 'ip link set far down; ' + until('down'), 'ip link delete eth1']) {
+      for (let look = 0; look < 10; look++) real.interfaces(), await new Promise((done) => setTimeout(done, 20));
+      execSync(change);
+      seen.push([real.interfaces().flat(), real.sharedNetworks()].map((all) => all.filter((it) => it.startsWith('10.')).length));
+    }
+    console.log(JSON.stringify(seen))`;
+  const { stderr, stdout } = await machine.run([process.execPath, '--input-type=module', '-e', program]);
+  t.is(stdout.trim(), '[[1,0],[1,1],[2,2],[2,2],[0,0]]', stderr);
+});
+
+test('the kernel and /proc name the same listeners', async (t) => {
+  const machine = await IsolatedMachine.create(t);
+  const program = `import { readListeners } from '${new URL('../../network/intentions/real-listeners.js', import.meta.url)}';
+    console.log(JSON.stringify(await readListeners(new Set([1000, 1001, 1002, 1003, 1004, 2999]))))`;
+  const server = `const listen = (port, host) => events.once(net.createServer().listen(port, host), 'listening');
+    const bind = (type, ...place) => events.once(dgram.createSocket(type).bind(...place), 'listening');
+    (async () => {
+      await Promise.all([listen(1000, '0.0.0.0'), listen(1001, '::'), listen(1002, '::ffff:127.0.0.2'), bind('udp6', 1000, '::1')]);
+      process.seteuid(1234);
+      for (let port = 2000; port < 3000; port += 3) await listen(port, '127.0.0.1');
+      await bind('udp4', 2999);
+      process.seteuid(0);
+      net.connect({ port: 1000, localPort: 1003 }, () => {
+        dgram.createSocket('udp4').bind(1004, function () { this.connect(9, () => console.log('ready')) });
+      });
+    })()`;
+  await machine.start([process.execPath, '-e', server]).waitFor('ready');
+
+  const read = async (...flags) =>
+    JSON.parse((await machine.run([process.execPath, ...flags, '--input-type=module', '-e', program])).stdout);
+  const listeners = await read();
+
+  t.deepEqual(listeners, await read('--no-addons'));
+  t.deepEqual(
+    listeners.map(({ address, isUdp, port, user }) => `${isUdp ? 'udp' : 'tcp'} ${address} ${port} ${user}`),
+    [
+      'tcp 0.0.0.0 1000 0',
+      'tcp 127.0.0.1 2999 1234',
+      'tcp 127.0.0.2 1002 0',
+      'tcp :: 1001 0',
+      'udp 0.0.0.0 2999 1234',
+      'udp ::1 1000 0',
+    ],
+  );
+});
+
 test('a user who vanishes loses its id, unless it is from a directory service and nobody else has the id', async (t) => {
   const machine = await IsolatedMachine.create(t);
   const directory = temporaryDirectory(t);

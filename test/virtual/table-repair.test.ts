@@ -13,14 +13,30 @@ const [full, basic] = [rulesetOf(setup), rulesetOf(setup, { isBasic: true })];
 
 function arrange(script: string) {
   const [clock, log] = [new SimulatedClock(), new RecordingLogger()];
-  const kernel = { script, hasAlias: true, listings: 0, loads: 0, errorOfFull: undefined as object | undefined };
+  const kernel = {
+    script,
+    hasAlias: true,
+    listings: 0,
+    loads: 0,
+    readings: 0,
+    errorOfFull: undefined as object | undefined,
+  };
+  let seen = '';
   const repair: TableRepair = new TableRepair(
     { clock, log, random: seededRandom(1) },
     {
       nftVersion: '',
+      mayHaveChanged() {
+        const before = seen;
+        seen = `${kernel.script} ${kernel.hasAlias}`;
+        return seen !== before;
+      },
       hasBridge: () => true,
       restoreTranslations: async () => {},
-      restoreBridge: async () => false,
+      async restoreBridge() {
+        kernel.readings++;
+        return false;
+      },
       readSetup: async () => (kernel.hasAlias ? setup : undefined),
       hasChain: async (_, chain) => kernel.script.includes(chain),
       async listTable() {
@@ -50,6 +66,12 @@ test('an untouched table is listed once, and a loss without an event is still re
   kernel.script = '';
   await clock.runFor(30_000);
   t.is(kernel.script, full.script);
+});
+
+test('a machine on which nothing changes is not read again', async (t) => {
+  const { clock, kernel } = arrange(full.script);
+  await clock.runFor(600_000);
+  t.is(kernel.readings, 1);
 });
 
 test('only a refusal leads to the basic rules, which stay until the full ones load', async (t) => {

@@ -3,14 +3,14 @@
 
 import { messageOf } from '../../../common/runtime/error-text.ts';
 import { Task, type TaskEnvironment } from '../../../common/runtime/tasks/task.ts';
-import { tableWatch } from '../../nft/nft.ts';
+import { tableWatch } from '../../nft/table-watch.ts';
 import { type DeniedPacket, digestOf, emptyPlan, filtersOf, type GuardStatus, type Plan, sshPort } from '../plan.ts';
 import { type GuardFiles, readSshPorts } from './guard-files.ts';
-import { ensureRuleset, type Leads, readDeniedPackets, readLeads } from './kernel-table.ts';
+import { KeptTable, type Leads, readDeniedPackets, readLeads } from './kernel-table.ts';
 import { closeDenied } from './open-connections.ts';
 import { rulesetOf, table } from './ruleset.ts';
 
-/** For a change that `nft monitor` does not report, and for idle connections in the mode log. */
+/** For a change that the watch does not report, and for idle connections in the mode log. */
 const auditMs = 30_000;
 /** While a denied connection stays open. */
 const unclosedMs = 2_000;
@@ -35,6 +35,7 @@ export function effectivePlan(
 export class Guard {
   readonly #environment: TaskEnvironment;
   readonly #files: GuardFiles;
+  readonly #table = new KeptTable();
   readonly #keeping: Task;
   readonly #watching: Task;
   /** The last plan that the kernel has taken, or the saved one. */
@@ -66,7 +67,10 @@ export class Guard {
     this.#environment = environment;
     this.#files = files;
     this.#keeping = new Task(environment, { name: 'keep the plan in the kernel', retry, run: () => this.#keep() });
-    this.#watching = tableWatch(environment, table, () => this.#keeping.hurry());
+    this.#watching = tableWatch(environment, table, () => {
+      this.#table.doubt();
+      this.#keeping.hurry();
+    });
   }
 
   /** Applies the plan, if there is one. The first answer to a host has all that the kernel has noted. One call at a time. */
@@ -109,7 +113,7 @@ export class Guard {
     let hasChanged = false;
     const load = async (plan: Plan | undefined): Promise<void> => {
       const effective = effectivePlan(plan, facts);
-      hasChanged = effective !== undefined && (await ensureRuleset(rulesetOf(effective)));
+      hasChanged = effective !== undefined && (await this.#table.ensure(rulesetOf(effective)));
       this.#plan = plan;
     };
     const isNew = offered !== undefined && (await works('apply the plan', load(offered)));

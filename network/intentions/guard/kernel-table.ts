@@ -2,11 +2,14 @@
 // what its rules have noted.
 
 import * as v from 'valibot';
+import { kernelChanges } from '../../../common/host/kernel-changes.ts';
+import { netlinkChannels } from '../../../common/host/netlink.ts';
 import { canonicalAddress } from '../../../common/host/network.ts';
 import * as field from '../../../common/records/fields.ts';
 import { grouped } from '../../../common/runtime/grouped.ts';
 import { parseJson } from '../../../common/runtime/json-in.ts';
 import { type ListedTable, listSet, listTable, loadScript } from '../../nft/nft.ts';
+import { readPortSet } from '../../nft/port-sets.ts';
 import type { DeniedPacket, FirewallRule, Lead, Sender } from '../plan.ts';
 import {
   leadsOf,
@@ -44,6 +47,29 @@ export async function ensureRuleset(ruleset: Ruleset): Promise<boolean> {
   return true;
 }
 
+/** Starts no program while neither the rules nor the machine's firewall have changed. */
+export class KeptTable {
+  readonly #mayHaveChanged = kernelChanges(netlinkChannels.firewallEvents);
+  /** The digest of the rules that the kernel was last found to have. */
+  #present: string | undefined;
+  #isDoubted = false;
+
+  /** The next call of `ensure` lists the table. */
+  doubt(): void {
+    this.#isDoubted = true;
+  }
+
+  /** As `ensureRuleset`. */
+  async ensure(ruleset: Ruleset): Promise<boolean> {
+    const wanted = ruleset.chains.get('plan_digest')?.[0] ?? '';
+    if (!this.#mayHaveChanged() && !this.#isDoubted && wanted === this.#present) return false;
+    [this.#present, this.#isDoubted] = [undefined, false];
+    const hasLoaded = await ensureRuleset(ruleset);
+    this.#present = wanted;
+    return hasLoaded;
+  }
+}
+
 export async function hasRuleset(ruleset: Ruleset): Promise<boolean> {
   return isSame(ruleset, await listTable(table));
 }
@@ -60,7 +86,7 @@ function isSame({ chains }: Ruleset, listed: ListedTable | undefined): boolean {
 export async function readDeniedPackets(doors: readonly FirewallRule[], withinMs: number): Promise<DeniedPacket[]> {
   const ageOf = ({ expires = 0 }: Element): number => Math.max(0, notedSeconds - expires - 1) * 1_000;
   const knocks: DeniedPacket[] = [];
-  const ages = new Map((await elementsOf('knocked')).map((each) => [each.val, ageOf(each)]));
+  const ages = new Map((await portsIn('knocked')).map((each) => [each.val, ageOf(each)]));
   const detours = doors.flatMap((door) => (door.detour?.machines.length ? { ...door, id: door.detour.id } : []));
   const outside = doors.flatMap((door) => (door.via ? { ...door, id: door.via.id } : []));
   for (const [door, same] of grouped([...doors, ...detours, ...outside], ({ id }) => id)) {
@@ -80,7 +106,7 @@ export async function readLeads(doors: readonly FirewallRule[], last?: Leads): P
   const ports =
     tokens.length === 0
       ? ''
-      : (await elementsOf('led'))
+      : (await portsIn('led'))
           .map(({ val }) => val)
           .sort()
           .join();
@@ -102,6 +128,10 @@ export async function readAnswered(): Promise<Set<string>> {
 
 function senderOf(value: Sender): Sender {
   return typeof value === 'number' ? value : (canonicalAddress(value) ?? value);
+}
+
+async function portsIn(name: string): Promise<Element[]> {
+  return (await readPortSet(table, name)) ?? elementsOf(name);
 }
 
 async function elementsOf(name: string): Promise<Element[]> {

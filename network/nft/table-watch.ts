@@ -1,0 +1,70 @@
+// Finds out at once when somebody changes a table: from the kernel's events, or without the C library from `nft monitor`.
+
+import { once } from 'node:events';
+import { attributesIn, type NetlinkMessage, NetlinkSocket, netlinkChannels } from '../../common/host/netlink.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
+import { monitorRules } from './nft.ts';
+
+/** `nft monitor` does not say when it begins to listen. It first reads the whole firewall. */
+const listensAfterMs = [500, 5_000] as const;
+const retry = { minMs: 50, maxMs: 2_000 } as const;
+
+/** In linux/netfilter/nf_tables.h, the types of messages up to NFT_MSG_DELRULE are about tables, chains and rules. */
+const lastRuleType = 8;
+/** Each of them begins with the family, and has the name of the table as its first attribute. */
+const [familyOctets, tableAttribute] = [4, 1];
+const families: Readonly<Record<string, number>> = { inet: 1, ip: 2 };
+
+/** Gets true when rules of the table have changed, and false when that may have been missed. */
+type OnChange = (isSeen: boolean) => void;
+
+interface Following {
+  readonly clock: Clock;
+  readonly table: string;
+  readonly onChange: OnChange;
+  readonly signal: AbortSignal;
+}
+
+export function tableWatch(environment: TaskEnvironment, table: string, onChange: OnChange): Task {
+  const { clock } = environment;
+  const task: Task = new Task(environment, {
+    name: 'watch the firewall',
+    retry,
+    isPatient: true,
+    async run() {
+      const socket = await NetlinkSocket.open(netlinkChannels.firewallEvents);
+      if (socket !== undefined)
+        return follow(socket, { clock, table, onChange, signal: task.signal }).finally(() => socket.close());
+      // These outlast the monitor, so one that always ends at once leads to polling.
+      for (const ms of listensAfterMs) clock.after(ms, () => onChange(false));
+      const lasting = clock.after(listensAfterMs[1], () => {
+        task.worked();
+        task.resetPauses();
+      });
+      return monitorRules(table, onChange, task.signal).finally(() => lasting.cancel());
+    },
+  });
+  return task;
+}
+
+async function follow(socket: NetlinkSocket, { clock, onChange, signal, table }: Following): Promise<void> {
+  const look = (): void => {
+    if (signal.aborted) return;
+    const { events, isComplete } = socket.takeEvents();
+    if (events.some((event) => changesRules(event, table))) onChange(true);
+    else if (!isComplete) onChange(false);
+    // A socket that has overflowed gets no further events, and sends no signal, until it is empty.
+    if (!isComplete) clock.atTurnEnd(look);
+  };
+  socket.onEvents(look);
+  look();
+  onChange(false);
+  if (!signal.aborted) await once(signal, 'abort');
+}
+
+function changesRules({ payload, type }: NetlinkMessage, table: string): boolean {
+  const [family = '', name] = table.split(' ');
+  if ((type & 0xff) > lastRuleType || payload[0] !== families[family]) return false;
+  return String(attributesIn(payload.subarray(familyOctets), tableAttribute)[0]) === `${name}\0`;
+}
