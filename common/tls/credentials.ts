@@ -77,6 +77,8 @@ export class Credentials {
   #pems: Pems;
   #revoked: RevokedSerials | undefined;
   #certificates: readonly CertificateInUse[] | undefined;
+  /** The first certificate of the chain. Parsing it is too slow for each look. */
+  #leaf: X509Certificate | undefined;
   readonly #followers = new Set<() => void>();
   #timer: Timer | undefined;
   #isReading = false;
@@ -152,13 +154,14 @@ export class Credentials {
   #replace(contents: Contents, { clock, log }: CredentialsEnvironment): void {
     const { pems, revoked } = check(this.#files, contents);
     const nowMs = clock.wallMs();
-    const expired = pems.cert === undefined ? undefined : expiryProblem(pems.cert, nowMs);
-    const wasExpired = this.#pems.cert !== undefined && expiryProblem(this.#pems.cert, nowMs)?.isOver === true;
+    const expired = pems.cert === undefined ? undefined : expiryProblem(new X509Certificate(pems.cert), nowMs);
+    const wasExpired = this.#expiryProblem(nowMs)?.isOver === true;
     if (expired?.isOver && !wasExpired) throw new StartError(`${nameOf(this.#files.cert!)}: ${expired.text}`);
     this.#contents = contents;
     this.#pems = pems;
     this.#revoked = revoked;
     this.#certificates = undefined;
+    this.#leaf = undefined;
     this.#expiryLoggedAtMs = Number.NEGATIVE_INFINITY;
     log.info('reloaded certificates', {
       options: settingsOf(this.#files)
@@ -179,10 +182,16 @@ export class Credentials {
     }
   }
 
+  #expiryProblem(nowMs: number): ExpiryProblem | undefined {
+    if (this.#pems.cert === undefined) return undefined;
+    this.#leaf ??= new X509Certificate(this.#pems.cert);
+    return expiryProblem(this.#leaf, nowMs);
+  }
+
   #warnOfExpiry({ clock, log }: CredentialsEnvironment): void {
     const nowMs = clock.wallMs();
-    if (this.#pems.cert === undefined || nowMs - this.#expiryLoggedAtMs < dayMs) return;
-    const problem = expiryProblem(this.#pems.cert, nowMs);
+    if (nowMs - this.#expiryLoggedAtMs < dayMs) return;
+    const problem = this.#expiryProblem(nowMs);
     if (problem === undefined) return;
     this.#expiryLoggedAtMs = nowMs;
     log.warn(`the certificate ${problem.text}`, { file: this.#files.cert!.path });
@@ -254,9 +263,8 @@ interface ExpiryProblem {
 /** A certificate expires soon when a tenth of its life is left, but at most this. */
 const noticeMsMax = 14 * dayMs;
 
-/** Tells when a certificate has expired or soon will. `pem`: the certificate comes first, its chain may follow. */
-function expiryProblem(pem: string, nowMs: number): ExpiryProblem | undefined {
-  const { validFrom, validTo } = new X509Certificate(pem);
+/** Tells when a certificate has expired or soon will. */
+function expiryProblem({ validFrom, validTo }: X509Certificate, nowMs: number): ExpiryProblem | undefined {
   const endMs = Date.parse(validTo);
   if (endMs < nowMs) return { isOver: true, text: `has expired (${validTo})` };
   const noticeMs = Math.min(noticeMsMax, (endMs - Date.parse(validFrom)) / 10);

@@ -45,7 +45,9 @@ export function ownedBy(owner: string, sweep?: SweepRule): Lifetime {
 }
 
 export function latest(count: number): Lifetime {
-  return { by: 'age', text: `when the key is no longer among the newest ${count.toLocaleString('en')} of its kind` };
+  // `toLocaleString` would load ICU into every host.
+  const digits = String(count).replace(/\B(?=(\d{3})+$)/g, ',');
+  return { by: 'age', text: `when the key is no longer among the newest ${digits} of its kind` };
 }
 
 /** `since` completes "35 days after …". */

@@ -69,7 +69,8 @@ export class HostAddresses implements Versioned {
   readonly #new = new Set<string>();
   readonly #share = new FairShare({ name: 'host names', max: hostsMax, reserve: hostsMax / 10 });
   readonly #unlist: (() => void) | undefined;
-  readonly #timer: Timer;
+  /** Runs only while there are names. */
+  #timer: Timer | undefined;
   readonly #listeners = new Set<() => void>();
   readonly onChange: Changes = toldTo(this.#listeners);
   #version = 0;
@@ -82,10 +83,6 @@ export class HostAddresses implements Versioned {
   constructor(options: HostAddressesOptions) {
     this.#options = options;
     this.#unlist = options.limitList?.add(this.#share);
-    this.#timer = options.clock.every(tickMs, () => {
-      this.#refreshesLeft = refreshesPerTickMax;
-      this.#proceed();
-    });
   }
 
   /** Increases whenever the addresses of any host change. */
@@ -125,14 +122,23 @@ export class HostAddresses implements Versioned {
       this.#hosts.set(name, { found: undefined, askedAtMs: undefined, isAsking: false, problem: '' });
       this.#new.add(name);
     }
+    if (this.#hosts.size > 0) this.#timer ??= this.#options.clock.every(tickMs, () => this.#tick());
     this.#proceed();
   }
 
   close(): void {
-    this.#timer.cancel();
+    this.#timer?.cancel();
     this.#unlist?.();
     this.#hosts.clear();
     this.#new.clear();
+  }
+
+  #tick(): void {
+    this.#refreshesLeft = refreshesPerTickMax;
+    this.#proceed();
+    if (this.#hosts.size > 0) return;
+    this.#timer?.cancel();
+    this.#timer = undefined;
   }
 
   #warnFull(count: number): void {

@@ -91,6 +91,17 @@ test('a host that registers and resolves runs no library that it does not need, 
   );
 });
 
+test('the bundle of the privileged processes has no role, no client and no library but valibot', (t) => {
+  const { sources } = JSON.parse(readFileSync(join(program, 'privileged.js.map'), 'utf8')) as { sources: string[] };
+  const paths = sources.map((source) => relative(root, join(program, source)));
+  const unwanted = /^(agent|dns|proxy|server|edge|common\/(client|wire))\/|^node_modules\/(?!valibot)/;
+  t.true(paths.includes('bin/guard.ts'));
+  t.deepEqual(
+    paths.filter((path) => unwanted.test(path)),
+    [],
+  );
+});
+
 test('a library works at its first use, even if an upgrade has removed the files of the program', async (t) => {
   const host = await startHost(t);
   const server = createServer().listen(0, '127.0.0.1');
