@@ -10,7 +10,7 @@ import { stripped } from './elf.ts';
 import { FileTree } from './file-tree.ts';
 import { licenceTexts } from './licences.ts';
 import { manualPage } from './manual-page.ts';
-import { guardFlags, nodeFlag, serverFlags } from './node-flag.ts';
+import { guardFlags, hostFlags, nodeFlag, serverFlags } from './node-flag.ts';
 import type { Architecture, Parts } from './parts.ts';
 import { type Program, separateUsersModule, storeFiles, storePackageName } from './program.ts';
 
@@ -22,6 +22,7 @@ const launcher = `#!/bin/sh
 self=$(readlink -f "$0") && home=\${self%/bin/*} || exit
 [ ! -d "$home/lib" ] || export LD_LIBRARY_PATH="$home/lib\${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
 [ "$1" = server ] && flag='${serverFlags.join(' ')}' || flag=
+case "$1" in host | agent | dns | proxy) flag='${hostFlags.join(' ')}' ;; esac
 case "$1 $2" in 'guard '* | 'virtual maintain') flag='${guardFlags.join(' ')}' ;; esac
 exec "$home/bin/node" ${nodeFlag} $flag "$home/program/main.js" "$@"
 `;

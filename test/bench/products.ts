@@ -5,7 +5,7 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { nodeFlag, serverFlags } from '../../deploy/package/node-flag.ts';
+import { hostFlags, nodeFlag, serverFlags } from '../../deploy/package/node-flag.ts';
 
 export const root = join(import.meta.dirname, '..', '..', '..');
 
@@ -23,9 +23,10 @@ export const rollcall: Product = {
   prefix: [nodeFlag, ...serverFlags, join(root, 'bin', 'rollcall'), 'server'],
 };
 
-/** The arguments of Node.js before any other command of Rollcall. */
+/** The arguments of Node.js before a role of a host. */
 export function programOf({ prefix }: Product): string[] {
-  return prefix.slice(0, -1).filter((argument) => !serverFlags.includes(argument));
+  const others = prefix.slice(0, -1).filter((argument) => !serverFlags.includes(argument));
+  return others.flatMap((argument) => (argument === nodeFlag ? [nodeFlag, ...hostFlags] : argument));
 }
 
 export const etcd: Product = { name: 'etcd', command: 'etcd', prefix: [] };
