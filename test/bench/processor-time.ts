@@ -20,9 +20,9 @@ export function residentBytes(pid: number, field: 'VmRSS' | 'VmHWM' | 'RssAnon' 
   return Number(new RegExp(`${field}:\\s+(\\d+) kB`).exec(status)![1]) * 1024;
 }
 
-/** The time of this process and of all its descendants that have ended and were waited for. */
-export function familySeconds(): number {
-  const [user, system, childrenUser, childrenSystem] = processTicks('self');
+/** The time of a process and of all its descendants that have ended and were waited for. */
+export function familySeconds(pid: number | 'self' = 'self'): number {
+  const [user, system, childrenUser, childrenSystem] = processTicks(pid);
   return (user! + system! + childrenUser! + childrenSystem!) / ticksPerSecond;
 }
 

@@ -15,6 +15,7 @@ import { intentions } from './suites/intentions.ts';
 import { keys } from './suites/keys.ts';
 import { kubernetes } from './suites/kubernetes.ts';
 import { lease } from './suites/lease.ts';
+import { machine } from './suites/machine.ts';
 import { memory } from './suites/memory.ts';
 import { mixed } from './suites/mixed.ts';
 import { proxy } from './suites/proxy.ts';
@@ -62,6 +63,7 @@ export const suites: readonly Suite[] = [
   usage,
   health,
   agent,
+  machine,
   memory,
   mixed,
   steady,

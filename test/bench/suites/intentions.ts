@@ -1,9 +1,7 @@
 // What intentions cost, and how fast they act, in a joined cluster with a real guard. Each machine is a
 // network namespace. Most callers are only records, and nothing is sent to their addresses.
 
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { guardFlags, nodeFlag } from '../../../deploy/package/node-flag.ts';
 import { table } from '../../../network/intentions/guard/ruleset.ts';
 import { type CallerRecord, callerKey } from '../../../registry/records/intentions/guard-records.ts';
 import { eventually } from '../../harness/eventually.ts';
@@ -15,6 +13,7 @@ import type { CostOrder } from '../connection-cost.ts';
 import { residentBytes } from '../processor-time.ts';
 import { median } from '../statistics.ts';
 import { type Run, type Suite, type Unit, units } from '../suite.ts';
+import { asUnit } from '../unit-commands.ts';
 import { settledBytes } from './agent.ts';
 
 const counts = { callers: 10_000, turns: 5_000, revocations: 25, flushes: 10 };
@@ -22,8 +21,6 @@ const quickCounts: typeof counts = { callers: 250, turns: 20, revocations: 2, fl
 const putsPerTransaction = 125;
 const [echoPort, costPort] = [5432, 5433];
 const multiple: Unit = { ...units.times, digits: 2 };
-/** Host and guard run as in their units. */
-const asUnit = ['env', 'MALLOC_ARENA_MAX=1', 'MALLOC_TRIM_THRESHOLD_=131072', process.execPath, nodeFlag];
 
 interface Scene {
   readonly run: Run;
@@ -48,9 +45,9 @@ export const intentions: Suite = {
     const data = await world.join('data', { hasGuard: false });
     const app = await world.join('app', { hasGuard: false, flags: ['--callers=report'] });
     const scene = { run, n: run.quick ? quickCounts : counts, world, data, app };
-    data.guard = data.machine.start([...asUnit, ...guardFlags, ...data.guardCommand.slice(1)]);
+    data.guard = data.machine.start(asUnit('privileged', data.guardCommand));
     await data.guard.waitFor('ready');
-    data.host.argv = data.host.argv.flatMap((word) => (word === process.execPath ? asUnit : word));
+    data.host.argv = asUnit('host', data.host.argv);
     await data.host.restart();
     const server = await echo(data.machine, [echoPort]);
     for (const port of [echoPort, costPort]) await data.register('db', port, { ID: `db-${port}` });
@@ -118,21 +115,11 @@ async function measureConnections({ app, data, n, run, world }: Scene): Promise<
 
 async function measureMemory({ data: { guard, host }, run }: Scene, plan: string): Promise<void> {
   const [ofGuard, ofHost] = await Promise.all([settledBytes(guard.pid), settledBytes(host.process.pid)]);
-  const monitor = await eventually(
-    'the only child of the guard',
-    () => /^(\d+) $/.exec(readFileSync(`/proc/${guard.pid}/task/${guard.pid}/children`, 'utf8'))?.[1],
-  );
-  const ofMonitor = residentBytes(Number(monitor));
   run.record(`${plan}: guard, resident`, units.megabytes, ofGuard / 1e6);
-  run.record(`${plan}: nft monitor, resident`, units.megabytes, ofMonitor / 1e6);
   run.record(`${plan}: host, resident`, units.megabytes, ofHost / 1e6);
-  run.record(`${plan}: guard, as a multiple of the host`, multiple, (ofGuard + ofMonitor) / ofHost);
-  const own = (...pids: number[]): number => pids.reduce((sum, pid) => sum + residentBytes(pid, 'RssAnon'), 0);
-  run.record(
-    `${plan}: the same without pages of files`,
-    multiple,
-    own(guard.pid, Number(monitor)) / own(host.process.pid),
-  );
+  run.record(`${plan}: guard, as a multiple of the host`, multiple, ofGuard / ofHost);
+  const own = (pid: number): number => residentBytes(pid, 'RssAnon');
+  run.record(`${plan}: the same without pages of files`, multiple, own(guard.pid) / own(host.process.pid));
 }
 
 /** A stranger sends the time in a datagram each millisecond. The echoes show when the port was open. */
