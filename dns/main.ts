@@ -40,6 +40,7 @@ import { outdatedMsMax } from './respond/answer-cache.ts';
 import { Responder } from './respond/responder.ts';
 import { createStats, type DnsStats } from './stats.ts';
 import { AnsweringThreads, startThread } from './threads/answering-threads.ts';
+import { busyMeter } from './threads/busy-meter.ts';
 import { nameFromText } from './wire/name.ts';
 import { BootstrapNames } from './zone/bootstrap.ts';
 import { DnsRights } from './zone/dns-rights.ts';
@@ -204,7 +205,7 @@ export async function serve(
       stats,
       freshness: () => status.freshness,
       sites: resolver,
-      isBusy: busyMeter(),
+      isBusy: busyMeter(() => performance.eventLoopUtilization()),
       startThread,
       clock,
       random,
@@ -259,16 +260,6 @@ function threadsMaxOf({ workers }: DnsValues, canShare: boolean, log: Logger): n
   if (canShare) return workers === 0 ? Math.min(availableParallelism(), defaultThreadsMax) : workers;
   if (workers > 1) log.warn('--workers needs Linux and the package koffi: one thread answers all queries');
   return 1;
-}
-
-/** Whether this thread was busy for most of the time since the last call. */
-function busyMeter(): () => boolean {
-  let last = performance.eventLoopUtilization();
-  return () => {
-    const before = last;
-    last = performance.eventLoopUtilization();
-    return performance.eventLoopUtilization(last, before).utilization > 0.75;
-  };
 }
 
 function createForwarder(

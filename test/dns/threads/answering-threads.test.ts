@@ -8,6 +8,7 @@ import { seededRandom } from '../../../common/runtime/random.ts';
 import { loadDatagramBatches } from '../../../dns/listen/datagram-batches.ts';
 import { openListeners } from '../../../dns/listen/listeners.ts';
 import { AnsweringThreads, startThread } from '../../../dns/threads/answering-threads.ts';
+import { busyMeter } from '../../../dns/threads/busy-meter.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
@@ -161,4 +162,15 @@ testThreads('a thread that cannot start is tried again, but not at once', async 
   t.is(workers.length, 0);
   for (let second = 0; second < 10; second++) busySecond();
   t.true(workers.length > 0);
+});
+
+test('the main thread needs help after two periods in a row with next to no rest', (t) => {
+  const times = { active: 0, idle: 60_000 };
+  const isBusy = busyMeter(() => ({ ...times }));
+  const verdicts = [1_000, 900, 900, 990, 990, 1_000, 500].map((activeMs) => {
+    times.active += activeMs;
+    times.idle += 1_000 - activeMs;
+    return isBusy();
+  });
+  t.deepEqual(verdicts, [false, false, false, false, true, true, false]);
 });
