@@ -17,6 +17,7 @@ import {
   socketName,
 } from '../../common/port/listener/socket-calls.ts';
 import { type CLibrary, loadCLibrary } from '../../common/runtime/process/c-library.ts';
+import { ReusedBuffer } from './reused-buffer.ts';
 
 /**
  * How many datagrams are received at once. Others wait in the socket. The clients get their
@@ -53,7 +54,7 @@ export interface BoundAddress {
   readonly inherited?: number | undefined;
 }
 
-/** Returns the response, if there is one to send with the batch. */
+/** Returns the response, if there is one to send with the batch. The next call may overwrite both. */
 export type Respond = (packet: Buffer, port: number, address: string) => Buffer | undefined;
 
 /** Called for each response that could not be sent with its batch. */
@@ -88,14 +89,18 @@ export class DatagramBatches {
   #lastAddress = '0.0.0.0';
   /** How many responses wait in the first slots. */
   #held = 0;
-  /** The datagrams that the slots had last, because making a view takes a while. */
-  readonly #packets: Buffer[] = Array.from({ length: slots }, () => Buffer.alloc(0));
+  /** The first slot, to which each datagram moves when it is answered. */
+  readonly #packet: ReusedBuffer;
 
   constructor(calls: SystemCalls) {
     this.#calls = calls;
     this.#received = new Messages(this.#names, calls.addressOf);
     this.#responses = new Messages(this.#names, calls.addressOf);
+    this.#packet = new ReusedBuffer(this.#received.data);
   }
+
+  /** Memory for a response that `hold` or `exchange` gets before the next one is made. */
+  readonly allocate = new ReusedBuffer(Buffer.alloc(slotOctets)).take;
 
   /** Whether `hold` has no room. */
   get isFull(): boolean {
@@ -180,12 +185,8 @@ export class DatagramBatches {
       // The system has replaced it by the length of the sender's address.
       headers[header + inHeader.nameLength] = nameOctets;
       const octets = headers[header + inHeader.length]!;
-      let packet = this.#packets[slot]!;
-      if (packet.length !== octets) {
-        packet = data.subarray(slot * slotOctets, slot * slotOctets + octets);
-        this.#packets[slot] = packet;
-      }
-      const response = respond(packet, this.#portIn(slot), this.#addressIn(slot));
+      data.copyWithin(0, slot * slotOctets, slot * slotOctets + octets);
+      const response = respond(this.#packet.take(octets), this.#portIn(slot), this.#addressIn(slot));
       if (response === undefined) {
         this.#send(fd, first, slot, sendAlone);
         first = slot + 1;

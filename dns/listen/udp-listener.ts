@@ -127,7 +127,10 @@ export class UdpListener {
     };
     this.#socket.on('message', (packet, { port, address }: RemoteInfo) => {
       const response = this.#respond(packet, port, address);
-      if (response !== undefined && !batches.hold(response, port, address)) this.#send(response, port, address);
+      if (response !== undefined && !batches.hold(response, port, address)) {
+        // A copy, because Node may send it after the next response has taken its memory.
+        this.#send(Buffer.from(response), port, address);
+      }
       for (let batch = 0; batch < batchesMax && batches.exchange(fd, respond, this.#send); batch++);
     });
   }
@@ -144,7 +147,7 @@ export class UdpListener {
       this.#stats.dropped++;
       return undefined;
     }
-    const response = this.#responder.respond(packet, { transport: 'udp', address });
+    const response = this.#responder.respond(packet, { transport: 'udp', address }, this.#batches?.allocate);
     if (!(response instanceof Promise)) return response;
     this.#late++;
     void response.then((late) => {

@@ -9,7 +9,8 @@ import type { Random } from '../../common/runtime/random.ts';
 import type { Versioned } from '../../registry/catalog/selection.ts';
 import { clientMark, clientName } from '../../registry/resolve/client-mark.ts';
 import { MessageWriter } from '../wire/message-writer.ts';
-import { RotatingMessage } from '../wire/rotation.ts';
+import { Rcode } from '../wire/protocol.ts';
+import { type Movable, RotatingMessage } from '../wire/rotation.ts';
 import type { Answer, Question, Refusal } from '../zone/answer.ts';
 import { fitAnswer } from './fit.ts';
 
@@ -52,8 +53,12 @@ export interface Recipient {
 }
 
 export interface KeptAnswer {
-  readonly content: RotatingMessage;
+  /** See `contentOf`. */
+  readonly content: RotatingMessage | string;
   readonly octets: number;
+  readonly rcode: Rcode;
+  /** NOERROR without an answer. */
+  readonly isNoData: boolean;
   readonly isTruncated: boolean;
   /** See `Answer`. */
   readonly isStale: boolean;
@@ -69,18 +74,18 @@ export interface SourcedAnswer extends KeptAnswer {
   readonly version: number;
 }
 
-/** A question as it arrives. `Query` is one. */
-export interface Asked {
+export interface QuestionKey {
   readonly hash: number;
   /** The question as a string, which takes time to make. */
   readonly key: string;
-  asks(key: Uint8Array): boolean;
 }
 
-interface Entry {
-  readonly question: Buffer;
-  /** The hash of the question, once it has been asked for again. */
-  hash: number;
+/** A question as it arrives. `Query` is one. */
+export interface Asked extends QuestionKey {
+  asks(key: string): boolean;
+}
+
+interface Entry extends QuestionKey {
   readonly dependsOn: Versioned;
   readonly version: number;
   complete: KeptAnswer | undefined;
@@ -102,7 +107,7 @@ export class AnswerCache {
   readonly #entries = new Map<string, Entry>();
   /**
    * Entries by the hash of their question, which is faster than a lookup by string. Of several with
-   * the same hash, it has the one that was used last.
+   * the same hash, it has at most one.
    */
   readonly #byHash = new Map<number, Entry>();
   #octets = 0;
@@ -122,16 +127,10 @@ export class AnswerCache {
    * one.
    */
   get(question: Asked, recipient: Recipient): KeptAnswer | undefined {
-    const { hash } = question;
-    let entry = this.#byHash.get(hash);
-    if (entry === undefined || !question.asks(entry.question)) {
-      entry = this.#entries.get(question.key);
-      if (entry === undefined) return undefined;
-      entry.hash = hash;
-      this.#byHash.set(hash, entry);
-    }
+    const entry = this.#entryFor(question);
+    if (entry === undefined) return undefined;
     if (entry.dependsOn.version !== entry.version && !this.#isTooCostly(entry)) {
-      this.#drop(question.key, entry);
+      this.#drop(entry);
       return undefined;
     }
     const { complete } = entry;
@@ -143,7 +142,7 @@ export class AnswerCache {
    * Builds and encodes an answer, and caches it if it has `dependsOn`. A refusal is returned
    * unchanged.
    */
-  add(key: string, question: Question, recipient: Recipient, make: () => Answer | Refusal): KeptAnswer | Refusal {
+  add(key: QuestionKey, question: Question, recipient: Recipient, make: () => Answer | Refusal): KeptAnswer | Refusal {
     const startMs = this.#clock.monotonicMs();
     const answer = make();
     if (!('answers' in answer)) return answer;
@@ -153,8 +152,15 @@ export class AnswerCache {
       mayTruncate: recipient.mayTruncate,
       client: clientMark(clientName(recipient.address, this.#host)),
     });
-    const content = new RotatingMessage(message, movable, this.#random);
-    const kept = { content, octets: message.length, isTruncated, isStale: answer.isStale === true, use: answer.use };
+    const kept = {
+      content: contentOf(message, movable, this.#random),
+      octets: message.length,
+      rcode: answer.rcode,
+      isNoData: answer.rcode === Rcode.NOERROR && message[6] === 0 && message[7] === 0 && !isTruncated,
+      isTruncated,
+      isStale: answer.isStale === true,
+      use: answer.use,
+    };
     if (answer.dependsOn === undefined) return kept;
     const nowMs = this.#clock.monotonicMs();
     const entry = this.#entryOf(key, answer.dependsOn, nowMs);
@@ -165,7 +171,7 @@ export class AnswerCache {
 
   /** The cached answer for this recipient, unless its source has changed. */
   find(question: Asked, recipient: Recipient): SourcedAnswer | undefined {
-    const entry = this.#entries.get(question.key);
+    const entry = this.#entryFor(question);
     if (entry === undefined || entry.dependsOn.version !== entry.version) return undefined;
     const kept = this.get(question, recipient);
     if (kept === undefined) return undefined;
@@ -174,7 +180,7 @@ export class AnswerCache {
   }
 
   /** Caches an answer that was built elsewhere, unless its source has changed since. */
-  put(key: string, recipient: Recipient, { isComplete, dependsOn, version, ...kept }: SourcedAnswer): void {
+  put(key: QuestionKey, recipient: Recipient, { isComplete, dependsOn, version, ...kept }: SourcedAnswer): void {
     if (dependsOn.version !== version) return;
     this.#keep(this.#entryOf(key, dependsOn, this.#clock.monotonicMs()), recipient, kept, isComplete);
   }
@@ -184,6 +190,13 @@ export class AnswerCache {
     this.#entries.clear();
     this.#byHash.clear();
     this.#octets = 0;
+  }
+
+  #entryFor(question: Asked): Entry | undefined {
+    const entry = this.#byHash.get(question.hash);
+    if (entry !== undefined && question.asks(entry.key)) return entry;
+    // Unless two hashes are equal, there is no other entry to find.
+    return this.#byHash.size === this.#entries.size ? undefined : this.#entries.get(question.key);
   }
 
   #keep(entry: Entry, recipient: Recipient, kept: KeptAnswer, isComplete: boolean): void {
@@ -206,16 +219,16 @@ export class AnswerCache {
     return false;
   }
 
-  #entryOf(key: string, dependsOn: Versioned, madeAtMs: number): Entry {
+  #entryOf({ key, hash }: QuestionKey, dependsOn: Versioned, madeAtMs: number): Entry {
     const { version } = dependsOn;
     const known = this.#entries.get(key);
     // The entry is still valid, but had no answer for this recipient.
     if (known !== undefined && known.dependsOn.version === known.version) return known;
-    if (known !== undefined) this.#drop(key, known);
+    if (known !== undefined) this.#drop(known);
     if (this.#entries.size >= this.#sweepAt) this.#dropOutdated();
     const entry: Entry = {
-      question: Buffer.from(key, 'latin1'),
-      hash: 0,
+      key,
+      hash,
       dependsOn,
       version,
       complete: undefined,
@@ -225,12 +238,13 @@ export class AnswerCache {
       costMs: 0,
     };
     this.#entries.set(key, entry);
+    this.#byHash.set(hash, entry);
     return entry;
   }
 
   /** Nobody asks again for a tag or an instance that has gone, and its answer would keep it in memory. */
   #dropOutdated(): void {
-    for (const [key, entry] of this.#entries) if (entry.dependsOn.version !== entry.version) this.#drop(key, entry);
+    for (const entry of this.#entries.values()) if (entry.dependsOn.version !== entry.version) this.#drop(entry);
     this.#sweepAt = 2 * this.#entries.size + sweepSlack;
   }
 
@@ -249,8 +263,8 @@ export class AnswerCache {
     this.#octets += octets;
   }
 
-  #drop(key: string, entry: Entry): void {
-    this.#entries.delete(key);
+  #drop(entry: Entry): void {
+    this.#entries.delete(entry.key);
     if (this.#byHash.get(entry.hash) === entry) this.#byHash.delete(entry.hash);
     this.#octets -= entry.octets;
   }
@@ -260,11 +274,19 @@ export class AnswerCache {
   }
 
   #evict(): void {
-    for (const [key, entry] of this.#entries) {
-      this.#drop(key, entry);
+    for (const entry of this.#entries.values()) {
+      this.#drop(entry);
       if (!this.#isOverfull()) return;
     }
   }
+}
+
+/**
+ * A message with only one order is kept as latin1 text. With thousands of names, a query mostly waits
+ * for memory, and a string has its octets in one place with its length, where a Buffer has two.
+ */
+function contentOf(message: Buffer, movable: Movable, random: Random): KeptAnswer['content'] {
+  return movable.weights.length < 2 ? message.toString('latin1') : new RotatingMessage(message, movable, random);
 }
 
 /** Combines both in one number; size limits have 16 bits. */

@@ -29,6 +29,7 @@ import {
   AnswerCache,
   type AnswerCacheBounds,
   type KeptAnswer,
+  type QuestionKey,
   type Recipient,
   type SourcedAnswer,
 } from './answer-cache.ts';
@@ -41,6 +42,9 @@ export interface Client {
   readonly address: string;
 }
 
+/** Provides the memory for a response of this length. */
+export type Allocate = (octets: number) => Buffer;
+
 /** Another thread that has the catalog, and answers whatever this one has not cached. */
 export interface MainThread {
   readonly freshness: Freshness;
@@ -52,9 +56,7 @@ export interface MainThread {
 }
 
 /** A cached answer for use in another thread. */
-export interface KnownAnswer {
-  /** `Query.key` */
-  readonly key: string;
+export interface KnownAnswer extends QuestionKey {
   readonly recipient: Recipient;
   readonly answer: SourcedAnswer;
 }
@@ -130,14 +132,19 @@ export class Responder {
   /**
    * The response to `packet`, or undefined if there must be none. Only foreign names and first
    * uses take time; their promise never rejects. The caller owns the returned buffer.
+   * `allocate` is used only for a response that is returned at once.
    */
-  respond(packet: Buffer, client: Client): Buffer | Promise<Buffer> | undefined {
+  respond(
+    packet: Buffer,
+    client: Client,
+    allocate: Allocate = Buffer.allocUnsafe,
+  ): Buffer | Promise<Buffer> | undefined {
     const stats = this.#stats;
     if (client.transport === 'udp') stats.udpQueries++;
     else stats.tcpQueries++;
     const query = this.#query;
     const verdict = query.read(packet);
-    if (verdict === 'ok') return this.#answer(query, client);
+    if (verdict === 'ok') return this.#answer(query, client, allocate);
     if (verdict === 'drop') {
       stats.dropped++;
       return undefined;
@@ -151,12 +158,12 @@ export class Responder {
     const opt = query.hasEdns ? this.#opt(query, this.#view.freshness) : noOpt;
     const recipient = this.#recipient(query, client, opt);
     const answer = this.#cache.find(query, recipient);
-    return answer === undefined ? undefined : { key: query.key, recipient, answer };
+    return answer === undefined ? undefined : { key: query.key, hash: query.hash, recipient, answer };
   }
 
   /** Caches an answer of the main thread. */
-  learn({ key, recipient, answer }: KnownAnswer): void {
-    this.#cache.put(key, recipient, answer);
+  learn(known: KnownAnswer): void {
+    this.#cache.put(known, known.recipient, known.answer);
   }
 
   #recipient(query: Query, client: Client, opt: Buffer): Recipient {
@@ -168,7 +175,7 @@ export class Responder {
   }
 
   /** `waits`: how often this query has waited for the catalog. */
-  #answer(query: Query, client: Client, waits = 0): Buffer | Promise<Buffer> {
+  #answer(query: Query, client: Client, allocate: Allocate, waits = 0): Buffer | Promise<Buffer> {
     const view = this.#view;
     const { freshness } = view;
     const version = view.resolver?.version;
@@ -189,8 +196,8 @@ export class Responder {
       const lookups = this.firstLookups;
       const mayWait =
         waits < waitsMax && (lookups.used < waitingMax || lookups.admits(nameHolder(client.address, question.name)));
-      const made = this.#cache.add(query.key, question, recipient, () => resolve(view, question, mayWait));
-      if ('rcode' in made) {
+      const made = this.#cache.add(query, question, recipient, () => resolve(view, question, mayWait));
+      if (!('content' in made)) {
         made.use?.set(client.address);
         return made.until === undefined
           ? this.#decline(query, client, made)
@@ -206,6 +213,7 @@ export class Responder {
       query,
       kept,
       kept.isStale ? this.#staleOpt(query, opt, recipient.octetsMax - kept.octets) : opt,
+      allocate,
     );
   }
 
@@ -228,7 +236,7 @@ export class Responder {
       this.firstLookups.remove(holder);
       const query = this.#query;
       query.read(kept);
-      return this.#answer(query, client, wasInTime ? waits + 1 : waitsMax);
+      return this.#answer(query, client, Buffer.allocUnsafe, wasInTime ? waits + 1 : waitsMax);
     });
   }
 
@@ -309,9 +317,19 @@ export class Responder {
   }
 
   /** A copy of a cached answer with the fields that depend on the query. */
-  #personalize({ packet, questionEnd }: Query, { content, octets }: KeptAnswer, opt: Buffer): Buffer {
-    const message = Buffer.allocUnsafe(octets + opt.length);
-    content.copyTo(message);
+  #personalize(
+    { packet, questionEnd }: Query,
+    { content, octets }: KeptAnswer,
+    opt: Buffer,
+    allocate: Allocate,
+  ): Buffer {
+    const message = allocate(octets + opt.length);
+    if (typeof content === 'string') {
+      for (let at = 2; at < headerOctets; at++) message[at] = content.charCodeAt(at);
+      for (let at = questionEnd; at < octets; at++) message[at] = content.charCodeAt(at);
+    } else {
+      content.copyTo(message);
+    }
     message[0] = packet[0]!;
     message[1] = packet[1]!;
     message[2]! |= packet[2]! & recursionDesiredBit;
@@ -327,13 +345,12 @@ export class Responder {
     return message;
   }
 
-  #count({ content, isTruncated }: KeptAnswer, freshness: Freshness): void {
+  #count({ rcode, isNoData, isTruncated }: KeptAnswer, freshness: Freshness): void {
     const stats = this.#stats;
-    const { message } = content;
-    countResponse(stats, message[3]! & 0x0f);
+    countResponse(stats, rcode);
     if (isTruncated) stats.truncated++;
     if (freshness === 'stale') stats.stale++;
-    if ((message[3]! & 0x0f) === 0 && message[7] === 0 && message[6] === 0 && !isTruncated) stats.nodata++;
+    if (isNoData) stats.nodata++;
   }
 }
 

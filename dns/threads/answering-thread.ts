@@ -73,11 +73,11 @@ port.on('message', (replies: ToThread) => {
   }
 });
 
-function learn({ key, recipient, message, movable, ticket, ...flags }: SharedAnswer): void {
-  const content = new RotatingMessage(Buffer.from(message, 'latin1'), movable, random);
+function learn({ key, hash, recipient, message, movable, ticket, ...flags }: SharedAnswer): void {
+  const content = movable ? new RotatingMessage(Buffer.from(message, 'latin1'), movable, random) : message;
   const dependsOn = versions.source(ticket);
   const answer = { ...flags, content, octets: message.length, dependsOn, version: ticket.version };
-  responder.learn({ key, recipient, answer });
+  responder.learn({ key, hash, recipient, answer });
 }
 
 const batches = await loadDatagramBatches();

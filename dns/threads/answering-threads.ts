@@ -34,7 +34,7 @@ export interface AnsweringThreadsOptions extends RoleEnvironment {
   readonly freshness: () => Freshness;
   /** When its version changes, all answers are outdated. */
   readonly sites?: Versioned;
-  /** Whether the main thread had little rest since the last call. */
+  /** Whether the main thread needs help. It is called once a period. */
   readonly isBusy: () => boolean;
   readonly startThread: (data: ThreadData) => Worker;
 }
@@ -158,10 +158,11 @@ export class AnsweringThreads {
     if (replies.length > 0) post(replies);
   }
 
-  #share({ key, recipient, answer }: KnownAnswer): SharedAnswer {
-    const { content, isTruncated, isStale, isComplete, dependsOn, version } = answer;
+  #share({ key, hash, recipient, answer }: KnownAnswer): SharedAnswer {
+    const { content, rcode, isNoData, isTruncated, isStale, isComplete, dependsOn, version } = answer;
     const ticket = this.#versions.issue(key, dependsOn, version);
-    const message = content.message.toString('latin1');
-    return { key, recipient, message, movable: content.movable, isTruncated, isStale, isComplete, ticket };
+    const shared = { key, hash, recipient, rcode, isNoData, isTruncated, isStale, isComplete, ticket };
+    if (typeof content === 'string') return { ...shared, message: content };
+    return { ...shared, message: content.message.toString('latin1'), movable: content.movable };
   }
 }

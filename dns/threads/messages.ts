@@ -3,7 +3,7 @@
 // copying an object or a typed array to another thread costs several times as much.
 
 import type { HostPort } from '../../common/config/host-port.ts';
-import type { Recipient } from '../respond/answer-cache.ts';
+import type { KeptAnswer, QuestionKey, Recipient } from '../respond/answer-cache.ts';
 import type { DnsStats } from '../stats.ts';
 import type { Movable } from '../wire/rotation.ts';
 import type { Ticket } from './shared-versions.ts';
@@ -28,13 +28,11 @@ export type FromThread =
   | { readonly kind: 'stats'; readonly stats: DnsStats };
 
 /** An answer that the thread may use again while its ticket is valid. */
-export interface SharedAnswer {
-  readonly key: string;
+export interface SharedAnswer extends QuestionKey, Pick<KeptAnswer, 'rcode' | 'isNoData' | 'isTruncated' | 'isStale'> {
   readonly recipient: Recipient;
   readonly message: string;
-  readonly movable: Movable;
-  readonly isTruncated: boolean;
-  readonly isStale: boolean;
+  /** Absent if the message has only one order. */
+  readonly movable?: Movable;
   readonly isComplete: boolean;
   readonly ticket: Ticket;
 }

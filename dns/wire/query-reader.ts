@@ -43,12 +43,12 @@ export class Query {
     return this.#key;
   }
 
-  /** Whether `key`, as octets, is the question. This is faster than making a string for `key`. */
-  asks(key: Uint8Array): boolean {
+  /** Whether `key` is the question. This is faster than making the string `this.key`. */
+  asks(key: string): boolean {
     const octets = this.#questionOctets;
     if (key.length !== octets) return false;
     const question = this.#question;
-    for (let at = 0; at < octets; at++) if (key[at] !== question[at]) return false;
+    for (let at = 0; at < octets; at++) if (key.charCodeAt(at) !== question[at]) return false;
     return true;
   }
 

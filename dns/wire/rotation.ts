@@ -27,6 +27,7 @@ export function shareOf(weight: number): number {
  */
 const usesPerShuffle = 64;
 
+/** For two or more movable records. */
 export class RotatingMessage {
   #message: Buffer;
   #starts: readonly number[];
@@ -61,11 +62,6 @@ export class RotatingMessage {
 
   /** Writes the message to the start of `target`, with the next record in turn first. */
   copyTo(target: Buffer): void {
-    if (this.#weights.length < 2) {
-      // Faster than `copy` for short messages.
-      target.set(this.#message);
-      return;
-    }
     if (this.#usesLeft === 0) this.#shuffle();
     this.#usesLeft--;
     const message = this.#message;

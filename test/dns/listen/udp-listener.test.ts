@@ -2,7 +2,7 @@ import { createSocket } from 'node:dgram';
 import test, { type ExecutionContext } from 'ava';
 import { type DatagramBatches, loadDatagramBatches } from '../../../dns/listen/datagram-batches.ts';
 import { UdpListener } from '../../../dns/listen/udp-listener.ts';
-import type { Client } from '../../../dns/respond/responder.ts';
+import type { Allocate, Client } from '../../../dns/respond/responder.ts';
 import { createStats } from '../../../dns/stats.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';
@@ -39,9 +39,10 @@ async function exchangeMany(
 ) {
   const asked: Client[] = [];
   const responder = {
-    respond(packet: Buffer, client: Client) {
+    respond(packet: Buffer, client: Client, allocate: Allocate = Buffer.alloc) {
       asked.push(client);
-      return respond(packet);
+      const response = respond(packet);
+      return response instanceof Buffer ? allocate(response.length).fill(response) : response;
     },
   };
   const stats = createStats();
@@ -53,7 +54,9 @@ async function exchangeMany(
   t.teardown(() => client.close());
   const received: Buffer[] = [];
   client.on('message', (message) => received.push(message));
-  const sent = Array.from({ length: count }, (_, index) => Buffer.of(index % 40 === 0 ? 3 : index % 3, index));
+  const sent = Array.from({ length: count }, (_, index) =>
+    Buffer.alloc(2 + (index % 7), index).fill(index % 40 === 0 ? 3 : index % 3, 0, 1),
+  );
   for (const message of sent) client.send(message, port, clientHost);
   const expected = sent.map(respond).filter((response) => response !== undefined);
   await eventually('all responses', () => received.length === expected.length);

@@ -370,6 +370,28 @@ test('names with the same hash get their own answers', (t) => {
       t.true(zone.ask(`${name}.service`).answer[0]!.endsWith(address), name);
 });
 
+test('a name stays cached when another with the same hash leaves the cache', (t) => {
+  const key = (name: string): string => `/rollcall/services/${name}/1`;
+  const zone = new TestZone({ registry: { [key('s04pvu')]: '10.0.0.1:80', [key('s0b3ea')]: '10.0.0.2:80' } });
+  zone.ask('s04pvu.service');
+  zone.ask('s0b3ea.service');
+  zone.delete(key('s0b3ea'));
+  t.is(zone.ask('s0b3ea.service').rcode, 3);
+  t.true(zone.ask('s04pvu.service').answer[0]!.endsWith('10.0.0.1'));
+  t.is(zone.stats.cacheHits, 1);
+});
+
+test('a response in used memory has nothing of what was there', (t) => {
+  const [zone, twin] = [new TestZone({ registry }), new TestZone({ registry })];
+  const used = (octets: number): Buffer => Buffer.alloc(octets, 0xff);
+  for (const name of ['web.service', 'web-1.web.instance', 'many.service', 'service', 'nix.service']) {
+    for (const options of [{}, { edns: {} }]) {
+      const query = buildQuery(`${name}.rollcall.internal`, options);
+      t.deepEqual(zone.responder.respond(query, client, used), twin.respond(query, client), name);
+    }
+  }
+});
+
 test('the answers about tags and services that have gone leave the cache, and push out no other', (t) => {
   const zone = new TestZone({ registry, cacheBounds: { entriesMax: 100, octetsMax: 1e6 } });
   zone.ask('web.service');
