@@ -156,7 +156,7 @@ export class AnswerCache {
       content: contentOf(message, movable, this.#random),
       octets: message.length,
       rcode: answer.rcode,
-      isNoData: answer.rcode === Rcode.NOERROR && message[6] === 0 && message[7] === 0 && !isTruncated,
+      isNoData: answer.rcode === Rcode.NOERROR && answerCountOf(message) === 0 && !isTruncated,
       isTruncated,
       isStale: answer.isStale === true,
       use: answer.use,
@@ -285,8 +285,12 @@ export class AnswerCache {
  * A message with only one order is kept as latin1 text. With thousands of names, a query mostly waits
  * for memory, and a string has its octets in one place with its length, where a Buffer has two.
  */
-function contentOf(message: Buffer, movable: Movable, random: Random): KeptAnswer['content'] {
-  return movable.weights.length < 2 ? message.toString('latin1') : new RotatingMessage(message, movable, random);
+function contentOf(message: string, movable: Movable, random: Random): KeptAnswer['content'] {
+  return movable.weights.length < 2 ? message : new RotatingMessage(Buffer.from(message, 'latin1'), movable, random);
+}
+
+function answerCountOf(message: string): number {
+  return (message.charCodeAt(6) << 8) | message.charCodeAt(7);
 }
 
 /** Combines both in one number; size limits have 16 bits. */

@@ -14,8 +14,8 @@ import { type Answer, type AnswerRecords, type InstanceRecords, isEmpty, type Qu
 import { splitRecords } from '../zone/split-records.ts';
 
 export interface Fitted {
-  /** The message without an OPT record, with id 0 and the name in lower case. */
-  readonly message: Buffer;
+  /** The message as latin1 text, without an OPT record, with id 0 and the name in lower case. */
+  readonly message: string;
   readonly movable: Movable;
   readonly isTruncated: boolean;
   /** Nothing was omitted, so any higher limit and any other client get the same message. */

@@ -191,8 +191,7 @@ export class Responder {
     if (kept === undefined) {
       if ('isRecursive' in view) return this.#ask(view, query, client);
       this.#stats.cacheMisses++;
-      // The last two octets of the key are the type; the rest is the name.
-      const question = { name: query.key.slice(0, -2), type: query.type, client: client.address };
+      const question = { name: query.name, type: query.type, client: client.address };
       const lookups = this.firstLookups;
       const mayWait =
         waits < waitsMax && (lookups.used < waitingMax || lookups.admits(nameHolder(client.address, question.name)));
@@ -227,10 +226,10 @@ export class Responder {
     return this.#forward(query, client, refusal) ?? this.#refuse(query, refusal);
   }
 
-  #wait({ key, packet }: Query, client: Client, until: Promise<boolean>, waits: number): Promise<Buffer> {
+  #wait({ name, packet }: Query, client: Client, until: Promise<boolean>, waits: number): Promise<Buffer> {
     // A copy, because the query and its packet are reused.
     const kept = Buffer.from(packet);
-    const holder = nameHolder(client.address, key.slice(0, -2));
+    const holder = nameHolder(client.address, name);
     this.firstLookups.add(holder);
     return until.then((wasInTime) => {
       this.firstLookups.remove(holder);
@@ -243,7 +242,7 @@ export class Responder {
   #ask(main: MainThread, query: Query, client: Client): Buffer | Promise<Buffer> {
     // Every name that does not exist comes this way, so clients are named only once many queries wait.
     const isQuiet = this.#asked.used < askedOctetsMax / 16;
-    const holder: Holder = isQuiet ? [''] : domainHolder(client.address, query.key.slice(0, -2));
+    const holder: Holder = isQuiet ? [''] : domainHolder(client.address, query.name);
     const release = this.#asked.take(holder, Math.max(askedOctetsMin, query.packet.length));
     if (release === undefined) return this.#refuse(query, overloaded);
     // The main thread counts this query.
@@ -273,7 +272,7 @@ export class Responder {
       countResponse(this.#stats, response[3]! & 0x0f);
       return response;
     };
-    const response = forwarder.answer(key.slice(0, -2), key, question, asker, client.address);
+    const response = forwarder.answer(query.name, key, question, asker, client.address);
     return response instanceof Promise ? response.then(finish) : finish(response);
   }
 

@@ -119,11 +119,9 @@ export class MessageWriter {
     this.#buffer[2]! |= truncatedBit;
   }
 
-  /** Returns a copy of the current message. */
-  finish(): Buffer {
-    const message = Buffer.allocUnsafe(this.#length);
-    this.#buffer.copy(message, 0, 0, this.#length);
-    return message;
+  /** Returns the current message as latin1 text. */
+  finish(): string {
+    return this.#buffer.toString('latin1', 0, this.#length);
   }
 
   #data(data: RecordData): void {

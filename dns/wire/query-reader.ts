@@ -3,7 +3,7 @@
 // whatever its counts and pointers claim. It enforces RFC 1035 section 4.1, RFC 6891 and RFC 9619
 // (exactly one question).
 
-import { nameOctetsMax } from './name.ts';
+import { type Name, nameOctetsMax } from './name.ts';
 import { classIn, headerOctets, RecordType } from './protocol.ts';
 
 /**
@@ -41,6 +41,11 @@ export class Query {
   get key(): string {
     this.#key ??= this.#question.toString('latin1', 0, this.#questionOctets);
     return this.#key;
+  }
+
+  /** The name in the question. Each use makes a new string. */
+  get name(): Name {
+    return this.#question.toString('latin1', 0, this.#questionOctets - 2);
   }
 
   /** Whether `key` is the question. This is faster than making the string `this.key`. */

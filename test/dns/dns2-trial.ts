@@ -56,10 +56,10 @@ function compareCodecs(): void {
   const [reader, writer] = [new Query(), new MessageWriter()];
   const ours = (): Buffer => {
     reader.read(query);
-    const question = { name: reader.key.slice(0, -2), type: reader.type };
+    const question = { name: reader.name, type: reader.type };
     writer.begin(question, Rcode.NOERROR, { octetsMax: 1232, pointsToAnswers: true });
     for (const record of records) writer.append('answer', record);
-    return writer.finish();
+    return Buffer.from(writer.finish(), 'latin1');
   };
   const theirs = (): Buffer => {
     const response = Packet.createResponseFromRequest(Packet.parse(query));

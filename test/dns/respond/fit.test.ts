@@ -30,7 +30,7 @@ const glueOctets = 16;
 function cutTo(count: number, octetsMax: number, mayTruncate = true) {
   const answer: Answer = { rcode: 0, dependsOn: undefined, authority: [], answers: srvRecords(count) };
   const fitted = fitAnswer(question, answer, { writer: new MessageWriter(), octetsMax, mayTruncate, client: 1 });
-  return { ...fitted, decoded: decodeMessage(fitted.message) };
+  return { ...fitted, decoded: decodeMessage(Buffer.from(fitted.message, 'latin1')) };
 }
 
 test('what fits exactly is complete, one octet less costs the last glue record and no TC', (t) => {
@@ -72,7 +72,7 @@ test('a record that did not fit leaves nothing that later names could point to',
   const [first] = srvRecords(1);
   t.false(writer.append('answer', first!.record));
   t.is(writer.length, head);
-  const message = decodeMessage(writer.finish());
+  const message = decodeMessage(Buffer.from(writer.finish(), 'latin1'));
   t.deepEqual(message.answer, []);
 });
 

@@ -49,5 +49,5 @@ test('a name points into the question only at the start of a label', (t) => {
   const name = nameOf('a\x02ns', 'test');
   writer.begin({ name, type: RecordType.NS }, Rcode.NOERROR, { octetsMax: 512, pointsToAnswers: true });
   writer.append('answer', { name, type: RecordType.NS, ttl: 1, data: { kind: 'name', target: nameOf('ns', 'test') } });
-  t.deepEqual(writer.finish().subarray(-7), Buffer.from('\x00\x05\x02ns\xc0\x11', 'latin1'));
+  t.is(writer.finish().slice(-7), '\x00\x05\x02ns\xc0\x11');
 });
