@@ -3,7 +3,7 @@
 // whatever its counts and pointers claim. It enforces RFC 1035 section 4.1, RFC 6891 and RFC 9619
 // (exactly one question).
 
-import { nameOctetsMax } from './name.ts';
+import { type Name, nameOctetsMax } from './name.ts';
 import { classIn, headerOctets, RecordType } from './protocol.ts';
 
 /**
@@ -43,12 +43,17 @@ export class Query {
     return this.#key;
   }
 
-  /** Whether `key`, as octets, is the question. This is faster than making a string for `key`. */
-  asks(key: Uint8Array): boolean {
+  /** The name in the question. Each use makes a new string. */
+  get name(): Name {
+    return this.#question.toString('latin1', 0, this.#questionOctets - 2);
+  }
+
+  /** Whether `key` is the question. This is faster than making the string `this.key`. */
+  asks(key: string): boolean {
     const octets = this.#questionOctets;
     if (key.length !== octets) return false;
     const question = this.#question;
-    for (let at = 0; at < octets; at++) if (key[at] !== question[at]) return false;
+    for (let at = 0; at < octets; at++) if (key.charCodeAt(at) !== question[at]) return false;
     return true;
   }
 
