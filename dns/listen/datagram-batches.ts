@@ -133,7 +133,7 @@ export class DatagramBatches {
   }
 
   /**
-   * From now on, queries to `host` go to the socket for all addresses. Those that wait in this
+   * From now on, queries to `host` go to the other sockets of the port. Those that wait in this
    * socket can still be answered. A connected socket receives only what its peer sends.
    */
   divert(fd: number, host: string): void {

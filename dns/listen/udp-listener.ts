@@ -29,7 +29,7 @@ export interface UdpListenerOptions {
   readonly batches?: DatagramBatches | undefined;
   /** Whether other threads listen on the same address. That needs `batches`. */
   readonly isShared?: boolean;
-  /** Whether the next process must not inherit the socket. */
+  /** Whether other sockets take over at its stop, so that the next process must not inherit it. */
   readonly isTemporary?: boolean;
 }
 
@@ -111,6 +111,9 @@ export class UdpListener {
 
   /** Resolves when the socket is closed. Queries are answered until no response is outstanding. */
   async stop(): Promise<void> {
+    // Otherwise queries that arrive before the socket closes would be lost.
+    if (this.#isTemporary && this.#fd !== undefined) this.#batches!.divert(this.#fd, this.#host);
+    if (this.#isTemporary) this.#answerWaiting();
     const isMet = (): boolean => this.#late === 0;
     if (!isMet()) await waitUntil(realClock, { isMet, changes: toldTo(this.#stopping), timeoutMs: lateMsMax });
     this.#answerWaiting();
@@ -121,8 +124,6 @@ export class UdpListener {
   #answerInBatches(batches: DatagramBatches, fd: number): void {
     const respond = (packet: Buffer, port: number, address: string) => this.#respond(packet, port, address);
     this.#answerWaiting = () => {
-      // Otherwise queries that arrive before the socket closes would be lost.
-      if (this.#isTemporary) batches.divert(fd, this.#host);
       for (let batch = 0; batch < lastBatchesMax && batches.exchange(fd, respond, this.#send); batch++);
     };
     this.#socket.on('message', (packet, { port, address }: RemoteInfo) => {

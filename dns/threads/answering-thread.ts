@@ -64,8 +64,9 @@ const responder = new Responder({
   cacheBounds,
 });
 
-port.on('message', (replies: ToThread) => {
-  for (const [id, response, shared] of replies) {
+port.on('message', (message: ToThread) => {
+  if (message === 'end') return void end();
+  for (const [id, response, shared] of message) {
     if (shared !== undefined) learn(shared);
     const resolve = waiting.get(id)!;
     waiting.delete(id);
@@ -80,9 +81,17 @@ function learn({ key, hash, recipient, message, movable, ticket, ...flags }: Sha
   responder.learn({ key, hash, recipient, answer });
 }
 
-const batches = await loadDatagramBatches();
-for (const { host, port: number } of addresses) {
-  await listenerFor({ host, responder, stats, batches, isShared: true }, own).open(number);
+async function end(): Promise<void> {
+  await Promise.all(listeners.map((listener) => listener.stop()));
+  post({ kind: 'stats', stats });
+  // In a worker, this ends only the thread.
+  process.exit();
 }
+
+const batches = await loadDatagramBatches();
+const listeners = addresses.map(({ host }) =>
+  listenerFor({ host, responder, stats, batches, isShared: true, isTemporary: true }, own),
+);
+for (const [at, listener] of listeners.entries()) await listener.open(addresses[at]!.port);
 realClock.every(statsPeriodMs, () => post({ kind: 'stats', stats }));
 post({ kind: 'ready' });

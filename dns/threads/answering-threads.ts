@@ -1,7 +1,7 @@
 // Decides how many threads answer UDP queries, and serves them: answers what they have not cached,
 // and tells them what is outdated. The main thread alone has the catalog, so all threads give the
 // same answers, and each costs little memory and the cluster nothing. A thread starts when the
-// main one is busy; if one fails, the system sends its clients to the others.
+// main one is busy, and ends when the load has gone. If one fails, the system sends its clients to the others.
 
 import { Worker } from 'node:worker_threads';
 import type { HostPort } from '../../common/config/host-port.ts';
@@ -18,6 +18,8 @@ import { SharedVersions } from './shared-versions.ts';
 const periodMs = 1_000;
 /** Below this rate, more threads would not help: the main thread is busy with something else. */
 const queriesPerPeriodMin = 5_000;
+/** The other threads end when the rate has been below that for so many periods in a row. */
+const quietPeriodsMin = 15;
 /** After the failure of a thread, others must do for this time. */
 const pauseMs = 10_000;
 
@@ -47,6 +49,7 @@ export function startThread(workerData: ThreadData): Worker {
 interface Thread {
   readonly worker: Worker;
   stats: DnsStats;
+  state: 'starting' | 'answering' | 'ending';
 }
 
 export class AnsweringThreads {
@@ -56,6 +59,7 @@ export class AnsweringThreads {
   /** The counters of the threads that have ended. */
   #past = createStats();
   #queries = 0;
+  #quietPeriods = 0;
   #pausedUntilMs = 0;
   readonly #timer: { cancel(): void };
 
@@ -64,7 +68,7 @@ export class AnsweringThreads {
     this.#timer = options.clock.every(periodMs, () => {
       // Host names and members change without a call of `update`.
       this.update();
-      this.#growIfBusy();
+      this.#followLoad();
     });
   }
 
@@ -88,13 +92,23 @@ export class AnsweringThreads {
     await Promise.all([...this.#threads].map(({ worker }) => worker.terminate()));
   }
 
-  #growIfBusy(): void {
-    const { isBusy, threadsMax, clock } = this.#options;
-    const { udpQueries } = this.stats;
+  #followLoad(): void {
+    const { isBusy, threadsMax, clock, stats } = this.#options;
+    let udpQueries = stats.udpQueries + this.#past.udpQueries;
+    for (const thread of this.#threads) udpQueries += thread.stats.udpQueries;
     const isAsked = udpQueries - this.#queries >= queriesPerPeriodMin;
     this.#queries = udpQueries;
     const isPaused = clock.monotonicMs() < this.#pausedUntilMs;
     if (isBusy() && isAsked && !isPaused && 1 + this.#threads.size < threadsMax) this.#start();
+    this.#quietPeriods = isAsked ? 0 : this.#quietPeriods + 1;
+    if (this.#quietPeriods >= quietPeriodsMin) for (const thread of this.#threads) this.#end(thread);
+  }
+
+  #end(thread: Thread): void {
+    if (thread.state !== 'answering') return;
+    thread.state = 'ending';
+    thread.worker.postMessage('end' satisfies ToThread);
+    this.#options.log.info('a thread that answers queries is no longer needed, and ends');
   }
 
   #start(): void {
@@ -112,7 +126,7 @@ export class AnsweringThreads {
   }
 
   #watch(worker: Worker): void {
-    const thread: Thread = { worker, stats: createStats() };
+    const thread: Thread = { worker, stats: createStats(), state: 'starting' };
     this.#threads.add(thread);
     worker.on('message', (message: FromThread) => this.#receive(thread, message));
     worker.on('error', (error) => this.#pause(error));
@@ -131,6 +145,7 @@ export class AnsweringThreads {
   #receive(thread: Thread, message: FromThread): void {
     switch (message.kind) {
       case 'ready':
+        thread.state = 'answering';
         this.#options.log.info('another thread answers queries', { threads: 1 + this.#threads.size });
         return;
       case 'stats':

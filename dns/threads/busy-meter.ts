@@ -1,4 +1,4 @@
-// Decides when the main thread needs help. Another thread never ends, takes 40 MB, and makes each
+// Decides when the main thread needs help. Another thread takes 40 MB, and makes each
 // query cost more, because it must ask the main thread for all that it has not cached.
 
 /**

@@ -39,5 +39,5 @@ export interface SharedAnswer extends QuestionKey, Pick<KeptAnswer, 'rcode' | 'i
 
 export type ThreadReply = readonly [id: number, response: string, shared?: SharedAnswer | undefined];
 
-/** To an answering thread. */
-export type ToThread = readonly ThreadReply[];
+/** To an answering thread. After `end`, it answers the queries that it has received, and exits. */
+export type ToThread = readonly ThreadReply[] | 'end';

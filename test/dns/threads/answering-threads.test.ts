@@ -134,6 +134,27 @@ testThreads('if a thread ends, the others answer, and a new one starts under loa
   t.is((await askFromMany(port, 'web.service', 'A')).length, clientsPerQuestion);
 });
 
+testThreads('threads end when the load has gone, and lose neither a query nor its count', async (t) => {
+  const { clock, grow, log, port, threads, workers, zone } = await threaded(t);
+  await grow();
+  await grow();
+  clock.advance(14_000);
+  zone.stats.udpQueries += manyQueries;
+  clock.advance(15_000);
+  t.is(log.lines.length, 2, 'a busy second begins the wait again');
+
+  const rounds = [askFromMany(port, 'none.service', 'A')];
+  clock.advance(1_000);
+  // The threads have no answer for these names, and must ask the main one.
+  while (threads.size > 0) await rounds[rounds.push(askFromMany(port, 'none.service', 'A')) - 1];
+
+  await Promise.all(rounds);
+  t.is(threads.stats.responses.nxdomain, rounds.length * clientsPerQuestion);
+  zone.stats.udpQueries += manyQueries;
+  clock.advance(1_000);
+  t.is(workers.length, 3);
+});
+
 testThreads('without load, or at the limit, no thread starts', async (t) => {
   const { zone, threads, clock, workers, grow } = await threaded(t);
   clock.advance(10_000);
