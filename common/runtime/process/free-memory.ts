@@ -10,6 +10,8 @@ const lookEveryMs = 2_000;
 const busyShareMax = { trim: 0.5, collection: 0.05 } as const;
 /** Smaller changes of the size do not count, nor do those below a twentieth. */
 const changedBytesMin = 3_000_000;
+/** The last step of a collection stops the process, and grows with the heap. V8 shrinks a larger one by itself, minutes later. */
+const collectedHeapBytesMax = 128 * 1024 * 1024;
 /** Limits the cost for a process whose light load makes it grow again and again. */
 const collectionRestMs = 20_000;
 /** A collection usually ends within this time. */
@@ -21,6 +23,8 @@ const trimAgainMs = 60_000;
 
 export interface ProcessMemory {
   residentBytes(): number;
+  /** With its garbage. */
+  heapBytes(): number;
   /** For how long the event loop has worked since the start. */
   busyMs(): number;
   /** Has V8 collect and shrink its heap, in small steps between other work. Resolves before that has ended. */
@@ -66,7 +70,7 @@ export function returnFreeMemory(memory: ProcessMemory, environment: TaskEnviron
     if (share > busyShareMax.trim) return lookEveryMs;
     if (exceeds(memory.residentBytes(), trimmed.bytes) || look.atMs >= trimmed.atMs + trimAgainMs) await trim();
     const isDue = exceeds(trimmed.bytes, collected.bytes) && look.atMs >= collected.atMs + collectionRestMs;
-    if (isDue && share <= busyShareMax.collection) await collect();
+    if (isDue && share <= busyShareMax.collection && memory.heapBytes() <= collectedHeapBytesMax) await collect();
     return lookEveryMs;
   };
   const task = new Task(environment, { name: 'return free memory', run });

@@ -18,6 +18,7 @@ function simulated() {
   const megabytes = (): number => state.live + state.garbage + state.free;
   const memory = {
     residentBytes: () => megabytes() * 1e6,
+    heapBytes: () => (state.live + state.garbage) * 1e6,
     busyMs: () => state.busyMs,
     trim: async () => void Object.assign(state, { free: 0, trims: state.trims + 1 }),
     async beginCollection() {
@@ -61,7 +62,7 @@ test('under a moderate load, free memory is returned, and the heap is left alone
 test('a heap that has grown for good is collected once, also if that keeps the process busy', async (t) => {
   for (const busyShare of [0.01, 0.9]) {
     const { clock, state } = simulated();
-    state.live = 400;
+    state.live = 100;
     await clock.runFor(2_000);
     state.busyShare = busyShare;
     await clock.runFor(3_000);
@@ -71,9 +72,16 @@ test('a heap that has grown for good is collected once, also if that keeps the p
   }
 });
 
+test('a large heap is left to V8, because clients would notice its collection', async (t) => {
+  const { clock, megabytes, state } = simulated();
+  Object.assign(state, { live: 100, garbage: 100, free: 20 });
+  await clock.runFor(120_000);
+  t.deepEqual([megabytes(), state.collections], [200, 0]);
+});
+
 test('a process that has shrunk by itself is collected when it grows again', async (t) => {
   const { clock, megabytes, state } = simulated();
-  state.live = 400;
+  state.live = 125;
   await clock.runFor(10_000);
   state.live = 40;
   await clock.runFor(70_000);
@@ -84,9 +92,9 @@ test('a process that has shrunk by itself is collected when it grows again', asy
 
 test('a light load that keeps leaving garbage gets at most one row of collections in 20 seconds', async (t) => {
   const { clock, state } = simulated();
-  clock.every(1_000, () => (state.garbage += 5));
+  clock.every(1_000, () => (state.garbage += 1));
   await clock.runFor(200_000);
-  t.true(state.collections > 10 && state.collections <= 30, String(state.collections));
+  t.true(state.collections >= 9 && state.collections <= 30, String(state.collections));
 });
 
 (hasLibrary ? test : test.skip)('V8 collects and shrinks its heap when it is asked to', (t) => {
