@@ -23,6 +23,16 @@ export function boxImage(engine: string): string {
   return `${page}; tar ch www /usr/bin/{busybox,curl} $(ldd /usr/bin/curl | grep -o '/[^ ]*') | ${engine} import - localhost/box`;
 }
 
+/** Without netlink, each would have `nft monitor` as a child. */
+export async function hearsKernel(t: ExecutionContext, { guest }: Site): Promise<void> {
+  const tables = ['ip rollcall', 'inet rollcall_guard'];
+  const since = `--quiet --since=@${await guest.shell('date +%s')}`;
+  for (const table of tables) await guest.shell(`nft delete table ${table}`);
+  for (const table of tables) await guest.soon(`nft list table ${table}`);
+  t.is((await guest.run('pgrep --exact --full "nft monitor rules"')).stdout, '');
+  t.notRegex(await guest.shell(`journalctl ${since} --unit=rollcall-guard --unit=rollcall-virtual`), /warn|error/i);
+}
+
 /** `client`: a command that takes URLs. */
 export async function reachesWeb(t: ExecutionContext, guest: Guest, client = curl): Promise<void> {
   t.is(await guest.soon(`${client} --fail-early ${urls.join(' ')}`), 'hello\nhello');
@@ -99,6 +109,8 @@ export function keepsPromises(step: Step, { containers = [], restarts, usesDnsma
     const tables = await guest.shell(`unshare --net sh -c 'nft -f saved && nft list tables'`);
     t.is(tables.match(/rollcall/g)?.length, 2);
   });
+
+  step('in their sandboxes, the privileged processes get the events of the kernel', hearsKernel);
 
   for (const restart of restarts) {
     step(`the names survive "${restart}"`, async (t, { guest }) => {
