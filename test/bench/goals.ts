@@ -111,6 +111,11 @@ export const goals: Readonly<Record<string, Goals>> = {
     [xdsLines.resident]: { kind: 'within', figure: 30 },
   },
   acls: { 'with ACLs, as a multiple': { kind: 'within', figure: 1.1 } },
+  machine: {
+    'all units of Rollcall: idle memory': { kind: 'within', figure: 70 },
+    'all units of Rollcall: memory directly after the burst': { kind: 'within', figure: 110 },
+    'all units of Rollcall: memory 30 s later': { kind: 'within', figure: 75 },
+  },
   intentions: {
     'a guarded connection, as a multiple': { kind: 'within', figure: 1.15 },
     'small plan: guard, as a multiple of the host': { kind: 'within', figure: 0.6 },
