@@ -11,7 +11,8 @@ import type { ClientBytes } from '../sockets/client-bytes.ts';
 import { Dialogue } from '../sockets/dialogue.ts';
 import { JoinedSockets } from '../tunnel/joined-sockets.ts';
 import type { ClientRequest, DepartingExchange, RequestListener, SavedExchange } from './client-request.ts';
-import { fieldValue, MessageError, type RawHeaders } from './header-fields.ts';
+import { fieldValue } from './field-lines.ts';
+import { MessageError, type RawHeaders } from './header-fields.ts';
 import type { HttpContext } from './http-context.ts';
 import { type AnyRequest, Outcome, repeats } from './outcome.ts';
 import { refusalOfMessage, refuse } from './refusal.ts';
@@ -264,7 +265,7 @@ export function describe(request: ClientRequest, url: RequestTarget | undefined)
     method: head.method,
     host: url?.authority.text ?? head.hosts[0],
     path: url?.path ?? head.url,
-    header: (lowerName) => fieldValue(head.fields, lowerName),
+    header: (lowerName) => fieldValue(head.lines, lowerName),
     refuse: (refusal) => refuse(request, refusal),
   };
 }

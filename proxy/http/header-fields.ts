@@ -2,8 +2,6 @@
 // a proxy removes these and writes its own (RFC 9110 section 7.6.1). All text is latin1, one
 // character for each byte, so values pass unchanged. Pure.
 
-import { assert } from '../../common/runtime/assert.ts';
-
 /** Names and values in turn. */
 export type RawHeaders = readonly string[];
 
@@ -18,7 +16,7 @@ export class MessageError extends Error {
   }
 }
 
-const connectionFields = new Set([
+export const connectionFields: ReadonlySet<string> = new Set([
   'connection',
   'keep-alive',
   'proxy-connection',
@@ -34,22 +32,6 @@ const notInTrailers = new Set(['content-length', 'host', 'expect', 'trailer', 'c
 const fieldName = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/;
 /** A line that no client can take for a field that frames the message, or for the rest of one. */
 const harmlessLine = /^[!-~\x80-\xff][\t -~\x80-\xff]*$/;
-/** The fields that mean something to the proxy, by the length and the first letter of their names. */
-const knownNames: (string | undefined)[] = new Array(1024).fill(undefined);
-const shapeOf = (name: string): number => ((name.length & 31) << 5) | (name.charCodeAt(0) & 31);
-for (const name of [
-  ...connectionFields,
-  ...'authorization cdn-loop content-length cookie expect host max-forwards via'.split(' '),
-]) {
-  assert(knownNames[shapeOf(name)] === undefined, 'known names differ in their length or their first letter');
-  knownNames[shapeOf(name)] = name;
-}
-
-/** The name in lower case if the proxy acts on such a field, and otherwise empty. A `Map` would have to hash every name. */
-export function knownNameOf(name: string): string {
-  const known = knownNames[shapeOf(name)];
-  return known !== undefined && name.toLowerCase() === known ? known : '';
-}
 
 export function isConnectionField(lowerName: string): boolean {
   return connectionFields.has(lowerName);
@@ -120,15 +102,6 @@ export function fieldsWhere(fields: RawHeaders, test: (lowerName: string) => boo
   return fields.filter((_, index) => test(fields[index - (index % 2)]!.toLowerCase()));
 }
 
-/** The value of the first field with this name. */
-export function fieldValue(fields: RawHeaders, lowerName: string): string | undefined {
-  for (let index = 0; index + 1 < fields.length; index += 2) {
-    const name = fields[index]!;
-    if (name.length === lowerName.length && name.toLowerCase() === lowerName) return fields[index + 1];
-  }
-  return undefined;
-}
-
 /** The trace id in a valid `traceparent` (W3C Trace Context, section 3.2). */
 export function traceIdOf(traceparent = ''): string | undefined {
   const [, version, id, more] =
@@ -138,12 +111,6 @@ export function traceIdOf(traceparent = ''): string | undefined {
 
 export function forwardedTrailers(trailers: RawHeaders): RawHeaders {
   return fieldsWhere(trailers, (name) => name !== '' && !isConnectionField(name) && !notInTrailers.has(name));
-}
-
-export function linesOf(fields: RawHeaders): string {
-  let text = '';
-  for (let index = 0; index + 1 < fields.length; index += 2) text += `${fields[index]}: ${fields[index + 1]}\r\n`;
-  return text;
 }
 
 /** `before`: the value of an earlier Content-Length of the same message. */

@@ -7,6 +7,7 @@ import { keepAliveMs } from '../attempts/limits.ts';
 import { cutSocket, resetSocket } from '../sockets/endings.ts';
 import type { SocketWriter } from '../sockets/socket-writer.ts';
 import type { Departure, Peer, SavedExchange } from './client-request.ts';
+import { linesOf } from './field-lines.ts';
 import { MessageError } from './header-fields.ts';
 import type { HttpContext } from './http-context.ts';
 import type { HttpProxy } from './http-proxy.ts';
@@ -98,7 +99,7 @@ export class Http1Connection implements Occupant {
 
   /** The request that an earlier process has sent to an instance. The connection ends after its response. */
   resumeRequest({ framing, host, method, path, version }: SavedExchange): Http1Request {
-    const head = readRequestHead({ method, url: path, version }, ['Host', host, 'Connection', 'close']);
+    const head = readRequestHead({ method, url: path, version }, linesOf(['Host', host, 'Connection', 'close']));
     this.#state = 'closing';
     this.#request = new Http1Request(this, head);
     this.#request.framing = framing;

@@ -4,7 +4,8 @@
 import { ClientBytes } from '../sockets/client-bytes.ts';
 import type { SocketWriter } from '../sockets/socket-writer.ts';
 import type { ClientRequest, Peer, RequestListener } from './client-request.ts';
-import { linesOf, type RawHeaders } from './header-fields.ts';
+import { linesOf } from './field-lines.ts';
+import type { RawHeaders } from './header-fields.ts';
 import type { Http1Connection } from './http1-connection.ts';
 import type { RequestHead } from './request-fields.ts';
 import type { ResponseHead } from './response-head.ts';
@@ -32,10 +33,10 @@ export class Http1Request implements ClientRequest {
   }
 
   sendHead(head: ResponseHead): void {
-    const { status, reason, headers, oddLines = '', framing, isSwitch, upgrade } = head;
+    const { status, reason, lines, oddLines = '', framing, isSwitch, upgrade } = head;
     const { version, expectsContinue } = this.head;
     const options = upgrade === '' ? [] : ['Upgrade'];
-    let text = `HTTP/1.1 ${status} ${reason}\r\n${linesOf(headers)}${upgrade && `Upgrade: ${upgrade}\r\n`}`;
+    let text = `HTTP/1.1 ${status} ${reason}\r\n${lines}${upgrade && `Upgrade: ${upgrade}\r\n`}`;
     if (status >= 200 && !isSwitch) {
       this.framing = typeof framing === 'number' ? 'counted' : version === '1.0' ? 'close' : 'chunked';
       if (this.framing === 'close') this.#owner.writer.resetUnlessEnded();

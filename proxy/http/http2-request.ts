@@ -9,6 +9,7 @@ import { encodeStateless } from '../../common/wire/http2/hpack-encoder.ts';
 import type { Http2Stream, StreamReceiver } from '../../common/wire/http2/stream.ts';
 import { ClientBytes } from '../sockets/client-bytes.ts';
 import type { ClientRequest, Peer, RequestListener } from './client-request.ts';
+import { linesOf, splitLines } from './field-lines.ts';
 import { forwardedTrailers, type RawHeaders } from './header-fields.ts';
 import { type RequestHead, readRequestHead } from './request-fields.ts';
 import type { ResponseHead } from './response-head.ts';
@@ -47,13 +48,13 @@ export class Http2Request implements ClientRequest, StreamReceiver {
 
   constructor({ stream, head, hasBody, peer, clock }: Http2RequestParts) {
     const { method, path, authority, contentLength, fields } = head;
-    const raw = rawOf(fields);
+    const raw = rawOf(fields.filter(({ name }) => !name.startsWith(':')));
     // RFC 9113 section 8.3.1: a Host that differs from :authority is a second one, and is refused.
     const isNamed = authority === '' || fields.some(({ name, value }) => name === 'host' && value === authority);
     if (!isNamed) raw.push('host', authority);
     if (hasBody && contentLength === unknownLength) raw.push('transfer-encoding', 'chunked');
     // The engine has checked the fields, so this does not throw.
-    this.head = readRequestHead({ method, url: path, version: '2' }, raw);
+    this.head = readRequestHead({ method, url: path, version: '2' }, linesOf(raw));
     this.body = new ClientBytes(stream);
     this.peer = peer;
     this.#stream = stream;
@@ -61,8 +62,9 @@ export class Http2Request implements ClientRequest, StreamReceiver {
     if (!hasBody) this.body.end();
   }
 
-  sendHead({ status, headers }: ResponseHead): void {
-    this.#stream.sendHeaders(encodeStateless([makeField(':status', String(status)), ...fieldsOf(headers)]), false);
+  sendHead({ status, lines }: ResponseHead): void {
+    const fields = fieldsOf(splitLines(lines));
+    this.#stream.sendHeaders(encodeStateless([makeField(':status', String(status)), ...fields]), false);
   }
 
   sendData(chunk: Buffer): void {

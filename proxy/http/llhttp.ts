@@ -3,6 +3,15 @@
 // llhttp's C interface (llhttp.h); request-parser.ts decides what the parts of a request mean.
 
 import Module from 'node:module';
+import type { FieldLines } from './field-lines.ts';
+
+export interface LlhttpHead {
+  readonly method: string;
+  /** Such as `1.1`. */
+  readonly version: string;
+  /** Takes the place of all calls of `name` and `value`, for a short head in one chunk whose fields have this form. */
+  readonly lines: FieldLines | undefined;
+}
 
 /** A part that is split between chunks is reported once for each. Listeners must not throw. */
 export interface LlhttpListener {
@@ -11,8 +20,8 @@ export interface LlhttpListener {
   name(text: string): void;
   /** Reported for every field, even if it is empty. It may end with blanks. */
   value(text: string): void;
-  /** The head is complete. `version` is such as `1.1`. */
-  head(line: { readonly method: string; readonly version: string }): void;
+  /** The head is complete. */
+  head(head: LlhttpHead): void;
   /** A part of the chunk that was passed to `execute`, without the framing. */
   data(chunk: Buffer): void;
   end(): void;
@@ -51,7 +60,44 @@ const HPE_OK = 0;
 const HPE_PAUSED = 21;
 /** How much of a chunk one call reads. Each call copies it, also for a short pipelined request. */
 const inputBytesMax = 16 * 1024;
-const usualHeadBytes = 1024;
+/** A part of a text keeps all of it in memory, and host names are cached. */
+const usualHeadBytes = 4096;
+
+const Part = { url: 0, name: 1, value: 2 } as const;
+const partNames = ['url', 'name', 'value'] as const;
+
+/** Where llhttp has found the texts that are not reported yet. */
+class Spans {
+  count = 0;
+  /** Each span has a byte of the input, or follows one. */
+  readonly parts = new Uint8Array(inputBytesMax + 1);
+  readonly starts = new Int32Array(inputBytesMax + 1);
+  readonly ends = new Int32Array(inputBytesMax + 1);
+
+  add(part: number, at: number, length: number): number {
+    this.parts[this.count] = part;
+    this.starts[this.count] = at;
+    this.ends[this.count++] = at + length;
+    return HPE_OK;
+  }
+
+  /** Whether they are a target and fields, and the bytes from the first field on are what `linesOf` makes of those. */
+  areRegular(bytes: Buffer): boolean {
+    const { count, parts, starts, ends } = this;
+    if (count < 3 || count % 2 === 0 || parts[0] !== Part.url) return false;
+    for (let name = 1, value = 2; value < count; name += 2, value += 2) {
+      const nameEnd = ends[name]!;
+      const valueEnd = ends[value]!;
+      const isField = parts[name] === Part.name && parts[value] === Part.value;
+      const isJoined = starts[value] === nameEnd + 2 && bytes[nameEnd] === 0x3a && bytes[nameEnd + 1] === 0x20;
+      const isTrimmed = bytes[nameEnd - 1]! > 0x20 && bytes[nameEnd + 2]! > 0x20 && bytes[valueEnd - 1]! > 0x20;
+      const isEnded = bytes[valueEnd] === 0x0d && bytes[valueEnd + 1] === 0x0a;
+      const isAdjacent = value + 1 === count || starts[value + 1] === valueEnd + 2;
+      if (!(isField && isJoined && isTrimmed && isEnded && isAdjacent)) return false;
+    }
+    return true;
+  }
+}
 
 /** One instance serves all parsers: `execute` is synchronous, and none calls it for another. */
 class Machine {
@@ -60,23 +106,26 @@ class Machine {
   readonly #input: number;
   readonly #methods = new Map<number, string>();
   #view: Buffer = Buffer.alloc(0);
-  /** The arguments of the `execute` in progress. */
-  #running: { readonly chunk: Buffer; readonly listener: LlhttpListener; text: string | undefined } | undefined;
+  readonly #spans = new Spans();
+  /** The arguments of the `execute` in progress, and whether the request has begun in that chunk. */
+  #running: { readonly chunk: Buffer; readonly listener: LlhttpListener; hasBegun: boolean } | undefined;
 
   constructor() {
-    const text = (part: 'url' | 'name' | 'value') => (_parser: number, at: number, length: number) => {
-      this.#running!.listener[part](this.#textOf(at, length));
-      return HPE_OK;
-    };
+    const spans = this.#spans;
     const env = {
-      wasm_on_message_begin: () => HPE_OK,
+      wasm_on_message_begin: (_parser: number) => {
+        this.#running!.hasBegun = true;
+        return HPE_OK;
+      },
       wasm_on_status: () => HPE_OK,
-      wasm_on_url: text('url'),
-      wasm_on_header_field: text('name'),
-      wasm_on_header_value: text('value'),
+      wasm_on_url: (_parser: number, at: number, length: number) => spans.add(Part.url, at, length),
+      wasm_on_header_field: (_parser: number, at: number, length: number) => spans.add(Part.name, at, length),
+      wasm_on_header_value: (_parser: number, at: number, length: number) => spans.add(Part.value, at, length),
       wasm_on_headers_complete: (parser: number) => {
         const version = `${this.library.llhttp_get_http_major(parser)}.${this.library.llhttp_get_http_minor(parser)}`;
-        this.#running!.listener.head({ method: this.#methodOf(parser), version });
+        const lines = this.#takeLines();
+        this.#reportSpans();
+        this.#running!.listener.head({ method: this.#methodOf(parser), version, lines });
         return HPE_OK;
       },
       wasm_on_body: (_parser: number, at: number, length: number) => {
@@ -84,7 +133,8 @@ class Machine {
         listener.data(chunk.subarray(at - this.#input, at - this.#input + length));
         return HPE_OK;
       },
-      wasm_on_message_complete: () => {
+      wasm_on_message_complete: (_parser: number) => {
+        this.#reportSpans();
         this.#running!.listener.end();
         return HPE_PAUSED;
       },
@@ -99,8 +149,9 @@ class Machine {
     // The view is empty at first, and after the memory has grown.
     if (this.#view.length === 0) this.#view = Buffer.from(library.memory.buffer);
     const length = chunk.copy(this.#view, this.#input, 0, inputBytesMax);
-    this.#running = { chunk, listener, text: undefined };
+    this.#running = { chunk, listener, hasBegun: false };
     const errno = library.llhttp_execute(parser, this.#input, length);
+    this.#reportSpans();
     this.#running = undefined;
     if (errno === HPE_OK) return length;
     if (errno === HPE_PAUSED) return library.llhttp_get_error_pos(parser) - this.#input;
@@ -108,12 +159,27 @@ class Machine {
     return { code: this.#textAt(library.llhttp_errno_name(errno)), reason };
   }
 
-  /** Each conversion is a call into Node, so the start of a chunk is converted once. */
-  #textOf(at: number, length: number): string {
-    const [running, start] = [this.#running!, at - this.#input];
-    if (start < 0 || start + length > usualHeadBytes) return this.#view.toString('latin1', at, at + length);
-    running.text ??= running.chunk.toString('latin1', 0, usualHeadBytes);
-    return running.text.slice(start, start + length);
+  /** Reports the target and returns the fields, if the spans are a whole head that needs no repair. */
+  #takeLines(): FieldLines | undefined {
+    const { count, starts, ends } = this.#spans;
+    const { hasBegun, listener } = this.#running!;
+    if (!hasBegun || !this.#spans.areRegular(this.#view)) return undefined;
+    const start = starts[0]!;
+    const end = ends[count - 1]! + '\r\n'.length;
+    if (end - start > usualHeadBytes) return undefined;
+    // Each conversion is a call into Node.
+    const text = this.#view.toString('latin1', start, end);
+    this.#spans.count = 0;
+    listener.url(text.slice(0, ends[0]! - start));
+    return text.slice(starts[1]! - start);
+  }
+
+  #reportSpans(): void {
+    const { count, parts, starts, ends } = this.#spans;
+    this.#spans.count = 0;
+    for (let index = 0; index < count; index++) {
+      this.#running!.listener[partNames[parts[index]!]!](this.#view.toString('latin1', starts[index], ends[index]));
+    }
   }
 
   #methodOf(parser: number): string {

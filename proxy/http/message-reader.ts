@@ -1,14 +1,23 @@
 // Splits the bytes from an instance into the parts of a response (RFC 9112): head, body without its
 // framing, trailers. Pure: bytes in, calls out. After a MessageError, the connection is unusable.
 
-import { forwardedTrailers, MessageError, parseFields, type RawHeaders } from './header-fields.ts';
+import { type FieldLines, linesOf, regularEnd } from './field-lines.ts';
+import { fieldsWhere, forwardedTrailers, MessageError, parseFields, type RawHeaders } from './header-fields.ts';
 
 /** A number of bytes; in chunks; or everything until the connection closes. */
 export type Framing = number | 'chunked' | 'close';
 
+export interface RawResponseHead {
+  /** Its groups are the minor version, the status and the reason. */
+  readonly startLine: RegExpExecArray;
+  readonly lines: FieldLines;
+  /** The lines that are no fields, with their ends. */
+  readonly oddLines: string;
+}
+
 export interface MessageReceiver {
   /** Returns how the body ends, or `interim` if another head follows. */
-  head(startLine: RegExpExecArray, fields: RawHeaders): Framing | 'interim';
+  head(raw: RawResponseHead): Framing | 'interim';
   /** A part of the chunk that was passed to `read`. */
   data(chunk: Buffer): void;
 }
@@ -37,7 +46,10 @@ export class MessageReader {
   readonly #receiver: MessageReceiver;
   #state: State = 'head';
   #startLine: RegExpExecArray | undefined;
-  #lines: string[] = [];
+  /** The lines of the head after its first, or of the trailers. Each ends with CRLF. */
+  #section = '';
+  /** Whether `#section` is `FieldLines` as it stands. */
+  #isRegular = true;
   /** The start of a line whose end has not arrived. */
   #partial = '';
   #sectionBytes = 0;
@@ -93,8 +105,24 @@ export class MessageReader {
   /** Returns how many characters it has used. */
   #readLines(text: string): number {
     let at = 0;
-    while (at < text.length && !this.#isInBody && !this.isComplete) at = this.#readLine(text, at);
+    while (at < text.length && !this.#isInBody && !this.isComplete) {
+      if (this.#startLine !== undefined && this.#partial === '') at = this.#readRegular(text, at);
+      if (at < text.length) at = this.#readLine(text, at);
+    }
     return at;
+  }
+
+  /** Takes all lines at once that need no repair. */
+  #readRegular(text: string, start: number): number {
+    const end = regularEnd(text, start);
+    this.#count(end - start);
+    this.#section += text.slice(start, end);
+    return end;
+  }
+
+  #count(bytes: number): void {
+    this.#sectionBytes += bytes;
+    if (this.#sectionBytes > sectionBytesMax) throw new MessageError(`headers larger than ${sectionBytesMax} bytes`);
   }
 
   #readBody(chunk: Buffer, start: number): number {
@@ -109,8 +137,7 @@ export class MessageReader {
     const feed = lines.indexOf('\n', start);
     const end = feed < 0 ? lines.length : feed;
     const isFirst = this.#state === 'head' && this.#startLine === undefined;
-    this.#sectionBytes += end - start + (feed < 0 ? 0 : 1);
-    if (this.#sectionBytes > sectionBytesMax) throw new MessageError(`headers larger than ${sectionBytesMax} bytes`);
+    this.#count(end - start + (feed < 0 ? 0 : 1));
     const text = this.#partial + lines.slice(start, end);
     if (feed < 0) {
       // Another protocol, such as TLS, may never send a line feed.
@@ -125,9 +152,14 @@ export class MessageReader {
     if (isFirst && line !== '') this.#startLine = statusLine.exec(line) ?? notHttp(line);
     if (line.includes('\r') || line.includes('\0')) throw new MessageError('a line has CR or NUL in it');
     if (this.#state === 'chunk size' || this.#state === 'chunk end') this.#readChunkLine(line);
-    else if (!isFirst && line !== '') this.#lines.push(line);
+    else if (!isFirst && line !== '') this.#addLine(`${line}\r\n`);
     else if (!isFirst) this.#endSection();
     return end + 1;
+  }
+
+  #addLine(line: string): void {
+    this.#section += line;
+    this.#isRegular &&= regularEnd(line, 0) > 0;
   }
 
   #readChunkLine(line: string): void {
@@ -144,22 +176,37 @@ export class MessageReader {
   }
 
   #endSection(): void {
-    const fields = parseFields(this.#lines);
+    const section = this.#section;
+    const isRegular = this.#isRegular;
     const startLine = this.#startLine;
-    this.#lines = [];
+    this.#section = '';
+    this.#isRegular = true;
     this.#sectionBytes = 0;
     this.#startLine = undefined;
     if (startLine === undefined) {
-      this.trailers = forwardedTrailers(fields);
+      this.trailers = forwardedTrailers(fieldsOf(section));
       this.#state = 'complete';
       return;
     }
-    const framing = this.#receiver.head(startLine, fields);
+    const framing = this.#receiver.head(
+      isRegular ? { startLine, lines: section, oddLines: '' } : repaired(startLine, section),
+    );
     if (framing === 'interim') return;
     this.#left = typeof framing === 'number' ? framing : Number.POSITIVE_INFINITY;
     if (typeof framing === 'number') this.#state = framing === 0 ? 'complete' : 'length';
     else this.#state = framing === 'chunked' ? 'chunk size' : 'close';
   }
+}
+
+function fieldsOf(section: string): RawHeaders {
+  return parseFields(section.split('\r\n').slice(0, -1));
+}
+
+function repaired(startLine: RegExpExecArray, section: string): RawResponseHead {
+  const fields = fieldsOf(section);
+  const odd = fields.filter((_, index) => index % 2 === 1 && fields[index - 1] === '');
+  const lines = linesOf(fieldsWhere(fields, (name) => name !== ''));
+  return { startLine, lines, oddLines: odd.map((line) => `${line}\r\n`).join('') };
 }
 
 function notHttp(line: string): never {

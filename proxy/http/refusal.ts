@@ -7,7 +7,8 @@ import { obstacleText } from '../../registry/resolve/resolution.ts';
 import type { Failure, Target } from '../attempts/work.ts';
 import type { Absence, Destination } from '../balance/balancer.ts';
 import type { ClientRequest } from './client-request.ts';
-import { linesOf, type MessageError, type RawHeaders } from './header-fields.ts';
+import { linesOf } from './field-lines.ts';
+import type { MessageError, RawHeaders } from './header-fields.ts';
 
 export interface Refusal {
   readonly status: number;
@@ -87,7 +88,7 @@ export function refuse(request: ClientRequest, refusal: Refusal): void {
   const { status } = refusal;
   // The client of a refused CONNECT or upgrade may already be sending the other protocol.
   if (status === 408 || request.head.method === 'CONNECT' || request.head.upgrade !== '') request.isPersistent = false;
-  request.sendHead({ status, reason, headers, framing: body.length, isPersistent: true, upgrade: '' });
+  request.sendHead({ status, reason, lines: linesOf(headers), framing: body.length, isPersistent: true, upgrade: '' });
   if (request.head.method !== 'HEAD') request.sendData(body);
   request.sendEnd([]);
 }

@@ -2,13 +2,12 @@
 // it sends to an instance instead (RFC 9110 section 7.6). Everything is written from parsed
 // fields, so the instance cannot see another request in it than the proxy did. Pure.
 
+import { type FieldLines, KnownFields, linesOf, linesWhere, splitLines } from './field-lines.ts';
 import {
   fieldsWhere,
   isConnectionField,
   itemsOf,
   joined,
-  knownNameOf,
-  linesOf,
   MessageError,
   parseLength,
   type RawHeaders,
@@ -23,7 +22,7 @@ export interface RequestHead {
   /** All values of Host. */
   readonly hosts: readonly string[];
   /** The end-to-end fields, without those that `headText` writes itself. */
-  readonly fields: RawHeaders;
+  readonly lines: FieldLines;
   /** Undefined if the request does not mention a body. */
   readonly framing: number | 'chunked' | undefined;
   /** The client's connection can carry another request afterwards. */
@@ -42,25 +41,31 @@ export interface RequestHead {
   /** It has an Upgrade that cannot be forwarded: one that Connection does not name, or one with a chunked body. */
   readonly hasOddUpgrade: boolean;
   readonly via: string;
-  /** The proxies that have named themselves in CDN-Loop (RFC 8586). Its fields are among `fields`. */
+  /** The proxies that have named themselves in CDN-Loop (RFC 8586). Its fields are among `lines`. */
   readonly cdnLoop: string;
 }
 
 const connectionLogin = /^(?:ntlm|negotiate|nego2|kerberos)\b/i;
 
 /** Throws a MessageError if it is uncertain where the request ends (RFC 9112 section 6). */
-export function readRequestHead(line: Pick<RequestHead, 'method' | 'url' | 'version'>, raw: RawHeaders): RequestHead {
+export function readRequestHead(line: Pick<RequestHead, 'method' | 'url' | 'version'>, lines: FieldLines): RequestHead {
   const { method, url, version } = line;
   const hosts: string[] = [];
-  const fields: string[] = [];
-  let [connection, upgrade, via, cdnLoop, cookie] = ['', '', '', '', ''];
-  let [expectsContinue, takesTrailers, logsIn, isForProxy] = [false, false, false, false];
+  const fields = new KnownFields(lines);
+  let connection = '';
+  let upgrade = '';
+  let via = '';
+  let cdnLoop = '';
+  let cookie = '';
+  let expectsContinue = false;
+  let takesTrailers = false;
+  let logsIn = false;
+  let isForProxy = false;
   let coding: string | undefined;
   let length: number | undefined;
   let maxForwards: number | undefined;
-  for (let index = 0; index + 1 < raw.length; index += 2) {
-    const name = knownNameOf(raw[index]!);
-    const value = raw[index + 1]!;
+  while (fields.next()) {
+    const { name, value } = fields;
     if (name === 'host') hosts.push(value);
     else if (name === 'content-length') length = parseLength(value, length);
     else if (name === 'transfer-encoding') coding = coding === undefined ? value : `${coding}, ${value}`;
@@ -74,13 +79,14 @@ export function readRequestHead(line: Pick<RequestHead, 'method' | 'url' | 'vers
     else if (name === 'cookie' && version === '2') cookie = cookie === '' ? value : `${cookie}; ${value}`;
     else if (name === 'max-forwards' && (method === 'OPTIONS' || method === 'TRACE') && /^[0-9]{1,9}$/.test(value)) {
       maxForwards = Number(value);
-    } else if (name === '' ? !raw[index]!.startsWith(':') : !isConnectionField(name)) {
+    } else if (!isConnectionField(name)) {
       logsIn ||= name === 'authorization' && connectionLogin.test(value);
       if (name === 'cdn-loop') cdnLoop = joined(cdnLoop, value);
-      fields.push(raw[index]!, value);
+      continue;
     }
+    fields.drop();
   }
-  if (cookie !== '') fields.push('cookie', cookie);
+  const kept = cookie === '' ? fields.kept : fields.kept + linesOf(['cookie', cookie]);
   if (coding !== undefined) {
     if (length !== undefined) throw new MessageError('the request has both Transfer-Encoding and Content-Length');
     if (version === '1.0') throw new MessageError('HTTP/1.0 has no Transfer-Encoding');
@@ -94,7 +100,7 @@ export function readRequestHead(line: Pick<RequestHead, 'method' | 'url' | 'vers
     url,
     version,
     hosts,
-    fields: named === undefined ? fields : fieldsWhere(fields, (name) => !named.has(name)),
+    lines: named === undefined ? kept : linesWhere(kept, (name) => !named.has(name)),
     framing: coding === undefined ? length : 'chunked',
     isPersistent: !options.includes('close') && (version !== '1.0' || options.includes('keep-alive')),
     expectsContinue,
@@ -146,7 +152,7 @@ export interface Forwarding {
 /** The head for the instance. */
 export function headText(head: RequestHead, { target, via, origin }: Forwarding): string {
   const { method, framing, upgrade, maxForwards } = head;
-  const lines = linesOf(origin === undefined ? head.fields : withForwarded(head.fields, origin));
+  const lines = origin === undefined ? head.lines : linesOf(withForwarded(splitLines(head.lines), origin));
   let text = `${method} ${target.path} HTTP/1.1\r\nHost: ${target.authority.text}\r\n${lines}`;
   if (framing === 'chunked') text += 'Transfer-Encoding: chunked\r\n';
   else if (framing !== undefined) text += `Content-Length: ${framing}\r\n`;

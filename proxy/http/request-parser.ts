@@ -2,8 +2,9 @@
 // llhttp finds the parts, and stops at the end of the request. What follows belongs to the next
 // request, or to another protocol. Pure: bytes in, fields out.
 
+import { type FieldLines, linesOf } from './field-lines.ts';
 import { forwardedTrailers, MessageError, type RawHeaders, trimmed } from './header-fields.ts';
-import { Llhttp, type LlhttpError, type LlhttpListener } from './llhttp.ts';
+import { Llhttp, type LlhttpError, type LlhttpHead, type LlhttpListener } from './llhttp.ts';
 import { type RequestHead, readRequestHead } from './request-fields.ts';
 
 /** Of the target, names and values in a head, and again in the trailers. */
@@ -23,7 +24,7 @@ export class RequestParser {
   read(chunk: Buffer): number {
     let used = 0;
     try {
-      while (used < chunk.length && !this.#isOver) used += this.#parse(chunk.subarray(used));
+      while (used < chunk.length && !this.#isOver) used += this.#parse(used === 0 ? chunk : chunk.subarray(used));
     } catch (error) {
       if (!(error instanceof MessageError)) throw error;
       this.error = error;
@@ -63,7 +64,7 @@ interface RawHead {
   readonly method: string;
   readonly url: string;
   readonly version: string;
-  readonly fields: RawHeaders;
+  readonly lines: FieldLines;
 }
 
 /** Joins the pieces that llhttp reports. */
@@ -90,8 +91,8 @@ class RequestParts implements LlhttpListener {
     this.#add(text, this.#fields.length % 2 === 1);
   }
 
-  head({ method, version }: Pick<RawHead, 'method' | 'version'>): void {
-    this.rawHead = { method, url: this.#url, version, fields: this.fields() };
+  head({ method, version, lines }: LlhttpHead): void {
+    this.rawHead = { method, url: this.#url, version, lines: lines ?? linesOf(this.fields()) };
     this.#fields = [];
     this.#textBytes = 0;
   }
@@ -120,9 +121,9 @@ class RequestParts implements LlhttpListener {
   }
 }
 
-function headOf({ method, url, version, fields }: RawHead): RequestHead {
+function headOf({ method, url, version, lines }: RawHead): RequestHead {
   if (version !== '1.0' && version !== '1.1') throw new MessageError(`HTTP/${version} is not supported`, 505);
-  const head = readRequestHead({ method, url, version }, fields);
+  const head = readRequestHead({ method, url, version }, lines);
   // Chunks are framed again, so an instance that changes the protocol early would get broken ones.
   return head.framing === 'chunked' ? { ...head, upgrade: '' } : head;
 }

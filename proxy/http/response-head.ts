@@ -1,24 +1,16 @@
 // What the head of an HTTP/1.1 response means to the proxy: which fields go on to the client, and
 // how the body ends (RFC 9112 section 6.3). Pure.
 
-import {
-  fieldsWhere,
-  isConnectionField,
-  itemsOf,
-  joined,
-  knownNameOf,
-  MessageError,
-  parseLength,
-  type RawHeaders,
-} from './header-fields.ts';
-import type { Framing } from './message-reader.ts';
+import { type FieldLines, KnownFields, linesWhere } from './field-lines.ts';
+import { isConnectionField, itemsOf, joined, MessageError, parseLength } from './header-fields.ts';
+import type { Framing, RawResponseHead } from './message-reader.ts';
 import type { RequestHead } from './request-fields.ts';
 
 export interface ResponseHead {
   readonly status: number;
   readonly reason: string;
   /** Without the fields that describe the connection. */
-  readonly headers: RawHeaders;
+  readonly lines: FieldLines;
   /** The lines that are no fields, with their ends. Some clients read nothing after one, so they must come last. */
   readonly oddLines?: string;
   readonly framing: Framing;
@@ -32,31 +24,29 @@ export interface ResponseHead {
 
 /** `isTransparent`: see `ConnectionUser`. Throws a MessageError. */
 export function readResponseHead(
-  startLine: RegExpExecArray,
-  fields: RawHeaders,
+  { startLine, lines, oddLines }: RawResponseHead,
   request: Pick<RequestHead, 'method' | 'upgrade'>,
   isTransparent = false,
 ): ResponseHead {
   const status = Number(startLine[2]);
-  const headers: string[] = [];
+  const fields = new KnownFields(lines);
   let connection = '';
   let coding = '';
   let upgrade = '';
-  let oddLines = '';
   let length: number | undefined;
-  for (let index = 0; index + 1 < fields.length; index += 2) {
-    const name = knownNameOf(fields[index]!);
-    const value = fields[index + 1]!;
-    if (fields[index] === '') oddLines += `${value}\r\n`;
-    else if (name === 'connection') connection = joined(connection, value);
+  while (fields.next()) {
+    const { name, value } = fields;
+    if (isConnectionField(name)) fields.drop();
+    if (name === 'connection') connection = joined(connection, value);
     else if (name === 'transfer-encoding') coding = joined(coding, value);
     else if (name === 'upgrade') upgrade = joined(upgrade, value);
     else if (name === 'content-length') {
       // A gateway may have joined equal fields (RFC 9110 section 8.6).
       const items = value.includes(',') ? itemsOf(value) : [value];
-      if (length === undefined) headers.push(fields[index]!, items[0]!);
+      if (length !== undefined) fields.drop();
+      else if (items.length > 1) fields.replace(items[0]!);
       for (const item of items) length = parseLength(item, length);
-    } else if (name === '' || !isConnectionField(name)) headers.push(fields[index]!, value);
+    }
   }
   const hasBody = request.method !== 'HEAD' && status >= 200 && status !== 204 && status !== 304;
   // Gateways repeat `chunked` without applying it twice, and `identity` is RFC 2616's name for no coding.
@@ -78,9 +68,9 @@ export function readResponseHead(
   return {
     status,
     reason: startLine[3] ?? '',
-    headers: named
-      ? fieldsWhere(headers, (name) => (name === 'content-length' ? keepsLength : !named.has(name)))
-      : headers,
+    lines: named
+      ? linesWhere(fields.kept, (name) => (name === 'content-length' ? keepsLength : !named.has(name)))
+      : fields.kept,
     oddLines,
     framing,
     isPersistent: isKeptAlive && isRegular && framing !== 'close',

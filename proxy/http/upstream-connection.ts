@@ -8,8 +8,15 @@ import type { ClientBytes, Sink } from '../sockets/client-bytes.ts';
 import { wasReset } from '../sockets/endings.ts';
 import { adoptInstance, type Endpoint, type InstanceSocket, openInstance } from '../sockets/open-instance.ts';
 import { SocketWriter } from '../sockets/socket-writer.ts';
-import { invalidLine, linesOf, MessageError, type RawHeaders } from './header-fields.ts';
-import { type Framing, MessageReader, type MessageReceiver, type ReaderPosition } from './message-reader.ts';
+import { linesOf } from './field-lines.ts';
+import { invalidLine, MessageError, type RawHeaders } from './header-fields.ts';
+import {
+  type Framing,
+  MessageReader,
+  type MessageReceiver,
+  type RawResponseHead,
+  type ReaderPosition,
+} from './message-reader.ts';
 import type { RequestHead } from './request-fields.ts';
 import { type ResponseHead, readResponseHead } from './response-head.ts';
 import type { TurnWrites } from './turn-writes.ts';
@@ -211,9 +218,9 @@ export class UpstreamConnection implements MessageReceiver, Sink {
 
   // Called by the reader.
 
-  head(startLine: RegExpExecArray, fields: RawHeaders): Framing | 'interim' {
+  head(raw: RawResponseHead): Framing | 'interim' {
     const { attempt, user, head: request } = this.#delivery!;
-    const head = readResponseHead(startLine, fields, request, user.isTransparent);
+    const head = readResponseHead(raw, request, user.isTransparent);
     if (head.oddLines && !user.isTransparent) throw invalidLine(head.oddLines.split('\r')[0]!);
     const isInterim = head.status < 200 && head.status !== 101;
     if (isInterim && ++this.#interims > interimMax) throw new MessageError('too many informational responses');

@@ -1,7 +1,8 @@
 // What the HTTP port of the proxy reads: requests of clients and responses of instances.
 
 import assert from 'node:assert';
-import { linesOf, MessageError } from '../../proxy/http/header-fields.ts';
+import { splitLines } from '../../proxy/http/field-lines.ts';
+import { MessageError } from '../../proxy/http/header-fields.ts';
 import { MessageReader } from '../../proxy/http/message-reader.ts';
 import { headText } from '../../proxy/http/request-fields.ts';
 import { RequestParser } from '../../proxy/http/request-parser.ts';
@@ -48,9 +49,9 @@ function forwardRequest(input: Buffer): void {
 
 function forwardResponse(input: Buffer): void {
   const reader = new MessageReader({
-    head(startLine, fields) {
-      const { status, headers, framing } = readResponseHead(startLine, fields, { method: 'GET', upgrade: '' });
-      assert.equal(linesOf(headers).split(/\r\n|[\r\n\0]/).length - 1, headers.length / 2);
+    head(raw) {
+      const { status, lines, framing } = readResponseHead(raw, { method: 'GET', upgrade: '' });
+      assert.equal(lines.split(/\r\n|[\r\n\0]/).length - 1, splitLines(lines).length / 2);
       return status < 200 ? 'interim' : framing;
     },
     data() {},

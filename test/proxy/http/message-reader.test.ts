@@ -1,11 +1,12 @@
 import test from 'ava';
+import { fieldValue, splitLines } from '../../../proxy/http/field-lines.ts';
 import { MessageError } from '../../../proxy/http/header-fields.ts';
 import { MessageReader } from '../../../proxy/http/message-reader.ts';
 import { type ResponseHead, readResponseHead } from '../../../proxy/http/response-head.ts';
 import fc from '../../harness/fast-check.ts';
 
 interface Read {
-  heads: ResponseHead[];
+  heads: (ResponseHead & { headers: readonly string[] })[];
   body: string;
   trailers: readonly string[];
   isOver: boolean;
@@ -16,9 +17,9 @@ interface Read {
 function read(bytes: string, { method = 'GET', cuts = [] as readonly number[], closes = false } = {}): Read {
   const result: Read = { heads: [], body: '', trailers: [], isOver: false, hasExcess: false };
   const reader = new MessageReader({
-    head(startLine, fields) {
-      const head = readResponseHead(startLine, fields, { method, upgrade: '' });
-      result.heads.push(head);
+    head(raw) {
+      const head = readResponseHead(raw, { method, upgrade: '' });
+      result.heads.push({ ...head, headers: splitLines(head.lines) });
       return head.status < 200 ? 'interim' : head.framing;
     },
     data(chunk) {
@@ -134,4 +135,22 @@ test('a head of any length is read whole, and its body begins right after it', (
     const expected = { body: 'a\r\nb', isOver: true, hasExcess: false };
     t.like(result, { heads: [{ headers: ['X', value, 'Content-Length', '4'] }], ...expected });
   }
+});
+
+test('a line that needs repair means the same among lines that need none, wherever a packet ends', (t) => {
+  for (const line of ['X: a b\r\n', 'X:a b\r\n', 'X : a b\r\n', 'X: a b \r\n', 'X: a b\n', 'X: a\r\n\tb\r\n']) {
+    const bytes = `HTTP/1.1 200 OK\r\nA: 1\r\n${line}KEEP-ALIVE: 5\r\nKeep-Alives: 6\r\ncontent-length: 0, 0\r\n\r\n`;
+    for (let cut = 0; cut < bytes.length; cut++) {
+      const { heads } = read(bytes, { cuts: [cut] });
+      t.is(heads[0]!.lines, 'A: 1\r\nX: a b\r\nKeep-Alives: 6\r\ncontent-length: 0\r\n', JSON.stringify([line, cut]));
+    }
+  }
+});
+
+test('a field is found by its whole name, and never within a value', (t) => {
+  const { lines } = read('HTTP/1.1 204 OK\r\nA: via: 1\r\nVias: 2\r\nVIA: 3\r\nVia: 4\r\nB:\r\n\r\n').heads[0]!;
+  t.deepEqual(
+    ['via', 'vi', 'b', 'c'].map((name) => fieldValue(lines, name)),
+    ['3', undefined, '', undefined],
+  );
 });

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { splitLines } from '../../../proxy/http/field-lines.ts';
 import { RequestParser } from '../../../proxy/http/request-parser.ts';
 import fc from '../../harness/fast-check.ts';
 
@@ -16,7 +17,7 @@ function read(text, cuts = []) {
       if (error !== undefined) return [...requests, error.status];
       if (trailers === undefined) continue;
       const body = Buffer.concat(parser.takeBody()).toString('latin1');
-      requests.push({ method: head.method, url: head.url, fields: head.fields, body, trailers });
+      requests.push({ method: head.method, url: head.url, fields: splitLines(head.lines), body, trailers });
       parser = new RequestParser();
     }
   }
@@ -125,4 +126,21 @@ test('requests of many connections may be incomplete at the same time', (t) => {
   for (const [index, parser] of parsers.entries()) parser.read(Buffer.from(`GET /${index}`));
   for (const parser of parsers) parser.read(Buffer.from('? HTTP/1.1\r\n\r\n'));
   t.true(parsers.every(({ head }, index) => head.url === `/${index}?`));
+});
+
+test('fields get one form, whether they arrive in it or not, in a head of any length', (t) => {
+  const spellings = ['X: a b', 'X:a b', 'X:  a b', 'X:\ta b', 'X: \ta b', 'X: a b ', 'X: a b\t'];
+  for (const padding of [1, 4_000, 4_100, 20_000].map((length) => 'p'.repeat(length))) {
+    for (const line of spellings) {
+      const request = `GET /a HTTP/1.1\r\nP: ${padding}\r\n${line}\r\nhOST: web\r\nHosts: 1\r\n${line}\r\n\r\n`;
+      const fields = ['P', padding, 'X', 'a b', 'Hosts', '1', 'X', 'a b'];
+      t.like(read(request)[0], { url: '/a', fields }, JSON.stringify(line));
+    }
+  }
+});
+
+test('a head keeps all its fields wherever one packet ends', (t) => {
+  const request = 'GET /a HTTP/1.1\r\nA: 1\r\nTE: gzip\r\nB: 2\r\n\r\n';
+  const expected = [{ method: 'GET', url: '/a', fields: ['A', '1', 'B', '2'], body: '', trailers: [] }];
+  for (let cut = 0; cut < request.length; cut++) t.deepEqual(read(request, [cut]), expected);
 });
