@@ -26,8 +26,9 @@ export class Attempts implements AttemptOwner, TimedLoop {
   readonly #terms: Terms;
   readonly #deadlines: Deadlines;
   #candidates: Candidates;
-  /** Gives back what `#enter` has taken. */
-  #leave: (() => void) | undefined;
+  /** They give back what `#enter` has taken. */
+  #releaseSockets: (() => void) | undefined;
+  #leaveGate: (() => void) | undefined;
   /** Set while the work waits for a place. */
   #queued: { readonly leave: () => void; readonly timer: Timer } | undefined;
 
@@ -58,10 +59,7 @@ export class Attempts implements AttemptOwner, TimedLoop {
   }
 
   start(): void {
-    this.#enter(false, () => {
-      this.#candidates.target = this.#terms.target;
-      this.#begin();
-    });
+    this.#enter(false);
   }
 
   /** Instead of `start`: continues the work of an earlier process, on the attempt that is returned. */
@@ -73,7 +71,7 @@ export class Attempts implements AttemptOwner, TimedLoop {
     this.#history.resume(saved, attempt);
     // The protocol must have the attempt before that can end.
     queueMicrotask(() => this.askGate());
-    this.#enter(true, () => {});
+    this.#enter(true);
     return attempt;
   }
 
@@ -82,27 +80,28 @@ export class Attempts implements AttemptOwner, TimedLoop {
     return { ...this.#history.save(this.#work.record(), attempt), target: this.target };
   }
 
-  /** Takes the sockets of the work, and calls `next` when the resolver has an answer. The time limits run from then on. */
-  #enter(isOpen: boolean, next: () => void): void {
+  /** Takes the sockets of the work, and waits until the resolver has an answer. `isOpen`: the work has its attempt. */
+  #enter(isOpen: boolean): void {
     const release = this.#context.shares?.take(this.#plan, isOpen);
     if (typeof release === 'string') {
       this.abort({ kind: 'full', cause: release });
       return;
     }
-    const leaveGate = this.#context.gate?.onChange(() => this.askGate());
-    this.#leave = () => {
-      release?.();
-      leaveGate?.();
-    };
-    const known = (): void => {
-      if (this.#history.isOver) return;
-      this.#terms.begin();
-      this.#deadlines.start();
-      next();
-    };
+    this.#releaseSockets = release;
+    this.#leaveGate = this.#context.gate?.onChange(() => this.askGate());
     const pending = this.#terms.ask();
-    if (pending === undefined) known();
-    else void pending.then(known);
+    if (pending === undefined) this.#resolved(isOpen);
+    else void pending.then(() => this.#resolved(isOpen));
+  }
+
+  /** The timeouts run from now on. */
+  #resolved(isOpen: boolean): void {
+    if (this.#history.isOver) return;
+    this.#terms.begin();
+    this.#deadlines.start();
+    if (isOpen) return;
+    this.#candidates.target = this.#terms.target;
+    this.#begin();
   }
 
   #begin(): void {
@@ -191,7 +190,8 @@ export class Attempts implements AttemptOwner, TimedLoop {
   }
 
   #verdictOn(attempt: Attempt, { mayTry = false, mayWait = false }): Verdict {
-    const [{ sender }, { assignment, isStandIn }] = [this.#plan, attempt];
+    const { sender } = this.#plan;
+    const { assignment, isStandIn } = attempt;
     const question = { sender, place: attempt, instance: assignment?.instance, isStandIn, mayTry, mayWait };
     const verdict = this.#context.gate?.judge(question) ?? allowed;
     attempt.setTrial(verdict.kind === 'try');
@@ -276,7 +276,8 @@ export class Attempts implements AttemptOwner, TimedLoop {
     if (history.isOver) return;
     history.finished();
     this.#deadlines.stop();
-    this.#leave?.();
+    this.#releaseSockets?.();
+    this.#leaveGate?.();
     this.#leaveQueue();
     const { queues } = this.#context.balancer;
     if (!queues.isEmpty) queues.vacated(this.#terms.queueName);

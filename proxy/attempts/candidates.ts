@@ -4,6 +4,7 @@
 import type { Assignment } from '../balance/assignment.ts';
 import type { InstanceLoad } from '../balance/instance-load.ts';
 import { priorityValueMax } from '../balance/rotation.ts';
+import { none, withItem } from '../sockets/short-lists.ts';
 import type { Attempt, Candidate } from './attempt.ts';
 import type { Among, Opening } from './next-step.ts';
 import type { AttemptsContext, Plan, Target } from './work.ts';
@@ -14,9 +15,9 @@ export class Candidates {
   readonly #context: AttemptsContext;
   readonly #plan: Plan;
   /** A host that is no instance has no load. */
-  #tried: (InstanceLoad | undefined)[] = [];
+  #tried: readonly (InstanceLoad | undefined)[] = none;
   /** The instances that were passed over while they might still have connected. Undefined after their second chance. */
-  #slow: (InstanceLoad | undefined)[] | undefined = [];
+  #slow: readonly (InstanceLoad | undefined)[] | undefined = none;
   #hasReturned = false;
 
   constructor(context: AttemptsContext, plan: Plan, target: Target = plan.target) {
@@ -26,7 +27,7 @@ export class Candidates {
   }
 
   passedOver({ assignment }: Attempt): void {
-    this.#slow?.push(assignment?.load);
+    this.#slow &&= withItem(this.#slow, assignment?.load);
   }
 
   /** `lost` is the attempt whose end has led to the step. */
@@ -51,12 +52,18 @@ export class Candidates {
   }
 
   #pick(isCharged: boolean, priorityMax?: number): Candidate | undefined {
-    const [{ balancer }, { target }, client, tried] = [this.#context, this, this.#plan, this.#tried];
-    if (!('service' in target)) return tried.push(undefined) === 1 ? { place: target } : undefined;
+    const { balancer } = this.#context;
+    const { target } = this;
+    const client = this.#plan;
+    const tried = this.#tried;
+    if (!('service' in target)) {
+      this.#tried = withItem(tried, undefined);
+      return tried.length === 0 ? { place: target } : undefined;
+    }
     const wish = { tried, preferred: client.preferred, priorityMax, client, staysHome: this.#staysHome };
     const assignment = balancer.pick(target, wish, isCharged);
     if (assignment !== undefined) {
-      tried.push(assignment.load);
+      this.#tried = withItem(tried, assignment.load);
       const isStandIn = assignment.instance.datacenter !== undefined && balancer.isAnsweredAtHome(target);
       return { place: assignment, assignment, isStandIn };
     }

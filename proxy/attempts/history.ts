@@ -7,6 +7,7 @@ import type { AccessRecord } from '../access-log.ts';
 import type { Assignment } from '../balance/assignment.ts';
 import { type SavedInstance, savedInstance } from '../balance/saved-instance.ts';
 import type { Endpoint } from '../sockets/open-instance.ts';
+import { none, withItem, withoutItem } from '../sockets/short-lists.ts';
 import type { Attempt, Loss } from './attempt.ts';
 import type { Opening, Progress } from './next-step.ts';
 import type { Failure, Plan } from './work.ts';
@@ -28,7 +29,6 @@ export interface SavedWork extends Pick<Plan, 'address' | 'limits' | 'sender' | 
 
 /** One unanswered trial may be a dead machine. After two, the gate is believed. */
 const trialsMax = 2;
-const none: readonly never[] = [];
 
 export class History implements Progress {
   /** The open attempts: one, or two while the work is hedged. */
@@ -72,15 +72,14 @@ export class History implements Progress {
   }
 
   opened(attempt: Attempt, { kind }: Pick<Opening, 'kind'>): void {
-    this.active = this.active.length === 0 ? [attempt] : [...this.active, attempt];
+    this.active = withItem(this.active, attempt);
     this.attemptCount++;
     this.latest = attempt;
     this.isPaid ||= kind !== 'connect';
   }
 
   ended(attempt: Attempt): void {
-    this.active =
-      this.active.length === 1 && this.active[0] === attempt ? none : this.active.filter((other) => other !== attempt);
+    this.active = withoutItem(this.active, attempt);
   }
 
   /** Returns whether the instance may have processed the work. */

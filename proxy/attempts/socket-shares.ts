@@ -58,7 +58,8 @@ export class SocketShares {
   take(user: SocketUser, isOpen = false): (() => void) | string {
     const { httpRequests, sockets } = this;
     const { protocol = 'tcp' } = user;
-    const [amount, requests] = [socketsOf[protocol], protocol === 'http1' ? 1 : 0];
+    const amount = socketsOf[protocol];
+    const requests = protocol === 'http1' ? 1 : 0;
     const isQuiet = sockets.used < sockets.max * unnamedPart && httpRequests.used < httpRequests.max * unnamedPart;
     const holder = isQuiet || amount === 0 ? unnamed : holderOf(user);
     if (!isOpen && requests > 0 && !httpRequests.admits(holder)) {

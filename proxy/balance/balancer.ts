@@ -339,8 +339,8 @@ export class Balancer {
    * Uses the addresses of a host name in turn. Until they are known, the system resolves the name.
    */
   #hostOf({ instance: { address }, total, failed }: InstanceLoad): string {
-    const addresses = this.#options.resolve(address) ?? [];
-    return addresses[(total + failed) % addresses.length] ?? address;
+    const addresses = this.#options.resolve(address);
+    return addresses?.[(total + failed) % addresses.length] ?? address;
   }
 }
 

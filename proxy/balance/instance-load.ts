@@ -96,7 +96,10 @@ export class InstanceLoad {
 
   /** After the pause, one attempt tries the instance, and the others wait for its outcome. */
   began(nowMs: number): void {
-    if (this.heardAtMs > this.#pileSinceMs) [this.#pile, this.#pileSinceMs] = [0, nowMs];
+    if (this.heardAtMs > this.#pileSinceMs) {
+      this.#pile = 0;
+      this.#pileSinceMs = nowMs;
+    }
     this.#pile++;
     if (this.#pauses > 0 && this.pauseLeftMs(nowMs) === 0) {
       this.#pausedUntilMs = nowMs + Math.max(trialMs, this.#pauseMs);

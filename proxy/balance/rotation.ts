@@ -43,6 +43,8 @@ const avoidedRank = priorityValueMax + 1;
 export class Rotation {
   readonly split: Split;
   readonly #entries = new Map<InstanceLoad, InstanceContender>();
+  /** The values of `#entries`. */
+  readonly #all: readonly InstanceContender[];
   readonly #random: Random;
   /** From 0 to 1: the point among the shares of the tags that had the latest turn. */
   #turn: number | undefined;
@@ -63,6 +65,7 @@ export class Rotation {
         known ?? { load, credit, mark: slotMark(load.instance.slot), share: 1, isWarming: false },
       );
     }
+    this.#all = [...this.#entries.values()];
   }
 
   loads(): Iterable<InstanceLoad> {
@@ -93,25 +96,24 @@ export class Rotation {
     return (method?.isLeast ? leastBusy(entries, this.#random) : inTurn(entries)).load;
   }
 
-  #bestRanked({ near, priorityMax = Number.POSITIVE_INFINITY, tried }: Wish, nowMs: number): InstanceContender[] {
-    let bestRank = priorityMax;
-    let equals: InstanceContender[] = [];
-    for (const entry of this.#entries.values()) {
-      const isNear = near !== undefined && shownNodeOf(entry.load.instance).toLowerCase() === near;
-      const rank = rankOf(entry.load, nowMs) - (isNear ? 0.5 : 0);
-      if (rank > bestRank || tried.includes(entry.load)) continue;
-      if (rank < bestRank) {
-        bestRank = rank;
-        equals = [];
-      }
-      equals.push(entry);
+  #bestRanked(wish: Wish, nowMs: number): readonly InstanceContender[] {
+    let bestRank = wish.priorityMax ?? Number.POSITIVE_INFINITY;
+    let count = 0;
+    for (const { load } of this.#all) {
+      const rank = rankFor(wish, load, nowMs);
+      if (rank === undefined || rank > bestRank) continue;
+      count = rank < bestRank ? 1 : count + 1;
+      bestRank = rank;
     }
-    return equals;
+    return count === this.#all.length
+      ? this.#all
+      : this.#all.filter(({ load }) => rankFor(wish, load, nowMs) === bestRank);
   }
 
   /** The tags that have a share among these instances. Without a split, all instances have one tag. */
   #tagsOf(equals: readonly InstanceContender[]): readonly TagContender[] {
     const latest = this.#latest;
+    if (latest?.equals === equals) return latest.tags;
     if (latest?.equals.length === equals.length && equals.every((it, at) => it === latest.equals[at]))
       return latest.tags;
     const loads = equals.map(({ load }) => load);
@@ -134,6 +136,13 @@ export class Rotation {
     while (at < tags.length - 1 && left >= tags[at]!.share) left -= tags[at++]!.share;
     return tags[at]!;
   }
+}
+
+/** Undefined for an instance that must not be chosen. */
+function rankFor({ near, tried }: Wish, load: InstanceLoad, nowMs: number): number | undefined {
+  if (tried.includes(load)) return undefined;
+  const isNear = near !== undefined && shownNodeOf(load.instance).toLowerCase() === near;
+  return rankOf(load, nowMs) - (isNear ? 0.5 : 0);
 }
 
 /** Frozen instances come last: a client is stuck there, while the others fail at once. */

@@ -9,6 +9,7 @@ import type { SavedWork } from '../attempts/history.ts';
 import type { Attention, Failure, Repeat, Target, Work } from '../attempts/work.ts';
 import type { ClientBytes } from '../sockets/client-bytes.ts';
 import { Dialogue } from '../sockets/dialogue.ts';
+import { none, withItem } from '../sockets/short-lists.ts';
 import { JoinedSockets } from '../tunnel/joined-sockets.ts';
 import type { ClientRequest, DepartingExchange, RequestListener, SavedExchange } from './client-request.ts';
 import { fieldValue } from './field-lines.ts';
@@ -41,7 +42,7 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
   /** The one that has sent something last. */
   #connection: UpstreamConnection | undefined;
   /** Those of all attempts. */
-  readonly #connections: UpstreamConnection[] = [];
+  #connections: readonly UpstreamConnection[] = none;
   #isContinued = false;
   #isAnswered = false;
   #hasLength = false;
@@ -84,7 +85,7 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
     this.body.forget();
     const attempt = this.#attempts.resume(work);
     const connection = this.#context.pool.adopt(attempt, fd);
-    this.#connections.push(connection);
+    this.#connections = withItem(this.#connections, connection);
     attempt.onCancel(() => connection.cancel(attempt));
     connection.continueAt(position, { attempt, user: this, head: this.#request.head, text: '' });
   }
@@ -146,7 +147,7 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
     const need = { peer, mayRepeat, hasPreamble, becomesStream: head.upgrade !== '' };
     const connection = (isNew ? undefined : pool.take(attempt, need)) ?? pool.open(attempt, need);
     connection.hasLogin ||= head.logsIn;
-    this.#connections.push(connection);
+    this.#connections = withItem(this.#connections, connection);
     attempt.onCancel(() => connection.cancel(attempt));
     const text = headText(head, {
       target: url,

@@ -2,6 +2,8 @@
 // a proxy removes these and writes its own (RFC 9110 section 7.6.1). All text is latin1, one
 // character for each byte, so values pass unchanged. Pure.
 
+import { none } from '../sockets/short-lists.ts';
+
 /** Names and values in turn. */
 export type RawHeaders = readonly string[];
 
@@ -92,9 +94,13 @@ export function joined(before: string, value: string): string {
 
 /** The items of a list such as `keep-alive, Upgrade`, in lower case. */
 export function itemsOf(value: string): readonly string[] {
-  if (value === '') return [];
+  if (value === '') return none;
   // Splitting is slow, and most lists have one item.
-  return (value.includes(',') ? value.split(',') : [value]).map((item) => trimmed(item, 0).toLowerCase());
+  return value.includes(',') ? value.split(',').map(itemOf) : [itemOf(value)];
+}
+
+function itemOf(text: string): string {
+  return trimmed(text, 0).toLowerCase();
 }
 
 /** The fields whose name in lower case passes the test. */
@@ -110,6 +116,7 @@ export function traceIdOf(traceparent = ''): string | undefined {
 }
 
 export function forwardedTrailers(trailers: RawHeaders): RawHeaders {
+  if (trailers.length === 0) return none;
   return fieldsWhere(trailers, (name) => name !== '' && !isConnectionField(name) && !notInTrailers.has(name));
 }
 

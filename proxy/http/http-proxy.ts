@@ -39,7 +39,7 @@ export class HttpProxy {
       return;
     }
     const target =
-      loopRefusal(head.via, head.cdnLoop) ??
+      loopRefusal(itemsOf(head.via).length + itemsOf(head.cdnLoop).length) ??
       peer.target?.() ??
       this.#rules.target(url.authority, head.method === 'CONNECT' ? 443 : 80);
     if ('error' in target) this.#refuse(request, target);
@@ -52,7 +52,7 @@ export class HttpProxy {
     const hops = call.head.fields.flatMap(({ name, value }) => (name === 'via' || name === 'cdn-loop' ? value : []));
     const named = (): Target | Refusal =>
       authority ? this.#rules.target(authority, 80) : badRequest('the :authority is not a valid host');
-    const target = loopRefusal(...hops) ?? call.peer.target?.() ?? named();
+    const target = loopRefusal(hops.flatMap(itemsOf).length) ?? call.peer.target?.() ?? named();
     if (!('error' in target)) return new GrpcRelay(this.#context, call, target).start(hasEnded);
     new Outcome(this.#context, describeCall(call)).reject(target);
     return silentReceiver;
@@ -123,9 +123,9 @@ export class HttpProxy {
   }
 }
 
-/** `lists`: the values of the fields that name the proxies on the way. */
-function loopRefusal(...lists: readonly string[]): Refusal | undefined {
-  if (lists.reduce((sum, list) => sum + (list === '' ? 0 : itemsOf(list).length), 0) <= hopsMax) return undefined;
+/** `hops`: how many proxies Via and CDN-Loop name. */
+function loopRefusal(hops: number): Refusal | undefined {
+  if (hops <= hopsMax) return undefined;
   return { status: 508, error: 'proxy_loop_detected', message: `the request has passed more than ${hopsMax} proxies` };
 }
 

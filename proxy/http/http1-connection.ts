@@ -171,7 +171,10 @@ export class Http1Connection implements Occupant {
 
   readonly #read = (chunk: Buffer): void => {
     if (this.#state === 'closing') return;
-    if (this.#request === undefined && this.#state === 'used') [this.#state, this.#quietMs] = ['head', 0];
+    if (this.#request === undefined && this.#state === 'used') {
+      this.#state = 'head';
+      this.#quietMs = 0;
+    }
     const used = this.#parser.read(chunk);
     if (this.#request === undefined && this.#passesThrough(chunk)) return;
     if (this.#left !== undefined) this.#left = chunk.subarray(used);
@@ -207,8 +210,10 @@ export class Http1Connection implements Occupant {
 
   /** At a virtual address, the connection becomes a tunnel from the first request on that is not ordinary. */
   #passesThrough(chunk: Buffer): boolean {
-    const [{ destination }, { error, head }, { handler }] = [this.peer, this.#parser, this.#context];
+    const { destination } = this.peer;
     if (destination === undefined) return false;
+    const { error, head } = this.#parser;
+    const { handler } = this.#context;
     const isOdd = error !== undefined || (head !== undefined && !handler.isOrdinary(head, destination));
     if (!isOdd && head !== undefined) this.#headChunks.length = 0;
     else if (this.#headChunks.push(chunk) > headChunksMax || isOdd) {
@@ -229,7 +234,8 @@ export class Http1Connection implements Occupant {
     else if (head !== undefined && before?.body.isComplete !== true) {
       const request = before ?? new Http1Request(this, head);
       const wasReleased = request.isReleased;
-      [this.#request, this.#state] = [request, 'used'];
+      this.#request = request;
+      this.#state = 'used';
       for (const chunk of this.#parser.takeBody()) request.body.add(chunk);
       if (trailers !== undefined) request.body.end(trailers);
       if (before === undefined) this.#context.handler.handle(request);

@@ -1,6 +1,7 @@
 // Splits the bytes from an instance into the parts of a response (RFC 9112): head, body without its
 // framing, trailers. Pure: bytes in, calls out. After a MessageError, the connection is unusable.
 
+import { none } from '../sockets/short-lists.ts';
 import { type FieldLines, linesOf, regularEnd } from './field-lines.ts';
 import { fieldsWhere, forwardedTrailers, MessageError, parseFields, type RawHeaders } from './header-fields.ts';
 
@@ -42,7 +43,7 @@ export interface ReaderPosition {
 
 export class MessageReader {
   /** Valid when the message is complete. */
-  trailers: RawHeaders = [];
+  trailers: RawHeaders = none;
   readonly #receiver: MessageReceiver;
   #state: State = 'head';
   #startLine: RegExpExecArray | undefined;
@@ -84,7 +85,7 @@ export class MessageReader {
   /** The next bytes begin a message. */
   reset(): void {
     this.#state = 'head';
-    this.trailers = [];
+    this.trailers = none;
   }
 
   /** Stops at the end of the message. Returns how many bytes it has used. */

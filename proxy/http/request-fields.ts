@@ -2,6 +2,7 @@
 // it sends to an instance instead (RFC 9110 section 7.6). Everything is written from parsed
 // fields, so the instance cannot see another request in it than the proxy did. Pure.
 
+import { none, withItem } from '../sockets/short-lists.ts';
 import { type FieldLines, KnownFields, linesOf, linesWhere, splitLines } from './field-lines.ts';
 import {
   fieldsWhere,
@@ -50,7 +51,7 @@ const connectionLogin = /^(?:ntlm|negotiate|nego2|kerberos)\b/i;
 /** Throws a MessageError if it is uncertain where the request ends (RFC 9112 section 6). */
 export function readRequestHead(line: Pick<RequestHead, 'method' | 'url' | 'version'>, lines: FieldLines): RequestHead {
   const { method, url, version } = line;
-  const hosts: string[] = [];
+  let hosts: readonly string[] = none;
   const fields = new KnownFields(lines);
   let connection = '';
   let upgrade = '';
@@ -66,7 +67,7 @@ export function readRequestHead(line: Pick<RequestHead, 'method' | 'url' | 'vers
   let maxForwards: number | undefined;
   while (fields.next()) {
     const { name, value } = fields;
-    if (name === 'host') hosts.push(value);
+    if (name === 'host') hosts = withItem(hosts, value);
     else if (name === 'content-length') length = parseLength(value, length);
     else if (name === 'transfer-encoding') coding = coding === undefined ? value : `${coding}, ${value}`;
     else if (name === 'connection') connection = joined(connection, value);

@@ -2,6 +2,7 @@
 // llhttp finds the parts, and stops at the end of the request. What follows belongs to the next
 // request, or to another protocol. Pure: bytes in, fields out.
 
+import { none } from '../sockets/short-lists.ts';
 import { type FieldLines, linesOf } from './field-lines.ts';
 import { forwardedTrailers, MessageError, type RawHeaders, trimmed } from './header-fields.ts';
 import { Llhttp, type LlhttpError, type LlhttpHead, type LlhttpListener } from './llhttp.ts';
@@ -35,7 +36,8 @@ export class RequestParser {
 
   /** The parts of the body that have arrived since the last call. */
   takeBody(): readonly Buffer[] {
-    return this.#parts.body.splice(0);
+    const { body } = this.#parts;
+    return body.length === 0 ? none : body.splice(0);
   }
 
   /** Frees the memory of a request that stays incomplete. */
@@ -107,7 +109,7 @@ class RequestParts implements LlhttpListener {
 
   /** The fields of the section that has just ended. */
   fields(): RawHeaders {
-    return this.#fields.map((text) => trimmed(text, 0));
+    return this.#fields.length === 0 ? none : this.#fields.map((text) => trimmed(text, 0));
   }
 
   #add(text: string, isNew: boolean): void {

@@ -2,6 +2,8 @@
 // of a connection. The beginning is kept until the answer, so that another instance can get it too.
 // The client is paused while an instance takes no more, or while there is none. Pure.
 
+import { none, withItem, withoutItem } from './short-lists.ts';
+
 /** Beyond either limit, the bytes are sent only once. A piece keeps its whole buffer in memory. */
 const keptBytesMax = 64 * 1024;
 const keptPiecesMax = 256;
@@ -24,7 +26,7 @@ export class ClientBytes {
   readonly #source: Pausable;
   #kept: Buffer[] | undefined = [];
   #trailers: readonly string[] | undefined;
-  #sinks: readonly Sink[] = [];
+  #sinks: readonly Sink[] = none;
   #isPaused = false;
 
   constructor(source: Pausable) {
@@ -68,7 +70,7 @@ export class ClientBytes {
 
   /** Sends what has arrived so far, and then the rest as it arrives. */
   attach(sink: Sink): void {
-    this.#sinks = [...this.#sinks, sink];
+    this.#sinks = withItem(this.#sinks, sink);
     let hasRoom = true;
     for (const chunk of this.#kept ?? []) hasRoom = sink.write(chunk);
     if (this.#isLong) this.forget();
@@ -78,7 +80,7 @@ export class ClientBytes {
   }
 
   detach(sink: Sink): void {
-    this.#sinks = this.#sinks.filter((other) => other !== sink);
+    this.#sinks = withoutItem(this.#sinks, sink);
   }
 
   /** A sink takes more. */
