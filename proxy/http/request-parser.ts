@@ -2,8 +2,10 @@
 // llhttp finds the parts, and stops at the end of the request. What follows belongs to the next
 // request, or to another protocol. Pure: bytes in, fields out.
 
+import { none } from '../sockets/short-lists.ts';
+import { type FieldLines, linesOf } from './field-lines.ts';
 import { forwardedTrailers, MessageError, type RawHeaders, trimmed } from './header-fields.ts';
-import { Llhttp, type LlhttpError, type LlhttpListener } from './llhttp.ts';
+import { Llhttp, type LlhttpError, type LlhttpHead, type LlhttpListener } from './llhttp.ts';
 import { type RequestHead, readRequestHead } from './request-fields.ts';
 
 /** Of the target, names and values in a head, and again in the trailers. */
@@ -23,7 +25,7 @@ export class RequestParser {
   read(chunk: Buffer): number {
     let used = 0;
     try {
-      while (used < chunk.length && !this.#isOver) used += this.#parse(chunk.subarray(used));
+      while (used < chunk.length && !this.#isOver) used += this.#parse(used === 0 ? chunk : chunk.subarray(used));
     } catch (error) {
       if (!(error instanceof MessageError)) throw error;
       this.error = error;
@@ -34,7 +36,8 @@ export class RequestParser {
 
   /** The parts of the body that have arrived since the last call. */
   takeBody(): readonly Buffer[] {
-    return this.#parts.body.splice(0);
+    const { body } = this.#parts;
+    return body.length === 0 ? none : body.splice(0);
   }
 
   /** Frees the memory of a request that stays incomplete. */
@@ -63,7 +66,7 @@ interface RawHead {
   readonly method: string;
   readonly url: string;
   readonly version: string;
-  readonly fields: RawHeaders;
+  readonly lines: FieldLines;
 }
 
 /** Joins the pieces that llhttp reports. */
@@ -90,8 +93,8 @@ class RequestParts implements LlhttpListener {
     this.#add(text, this.#fields.length % 2 === 1);
   }
 
-  head({ method, version }: Pick<RawHead, 'method' | 'version'>): void {
-    this.rawHead = { method, url: this.#url, version, fields: this.fields() };
+  head({ method, version, lines }: LlhttpHead): void {
+    this.rawHead = { method, url: this.#url, version, lines: lines ?? linesOf(this.fields()) };
     this.#fields = [];
     this.#textBytes = 0;
   }
@@ -106,7 +109,7 @@ class RequestParts implements LlhttpListener {
 
   /** The fields of the section that has just ended. */
   fields(): RawHeaders {
-    return this.#fields.map((text) => trimmed(text, 0));
+    return this.#fields.length === 0 ? none : this.#fields.map((text) => trimmed(text, 0));
   }
 
   #add(text: string, isNew: boolean): void {
@@ -120,9 +123,9 @@ class RequestParts implements LlhttpListener {
   }
 }
 
-function headOf({ method, url, version, fields }: RawHead): RequestHead {
+function headOf({ method, url, version, lines }: RawHead): RequestHead {
   if (version !== '1.0' && version !== '1.1') throw new MessageError(`HTTP/${version} is not supported`, 505);
-  const head = readRequestHead({ method, url, version }, fields);
+  const head = readRequestHead({ method, url, version }, lines);
   // Chunks are framed again, so an instance that changes the protocol early would get broken ones.
   return head.framing === 'chunked' ? { ...head, upgrade: '' } : head;
 }
