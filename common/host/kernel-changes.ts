@@ -15,7 +15,7 @@ export function kernelChanges(...channels: readonly NetlinkChannel[]): () => boo
     if (!isOpening) void Promise.all(channels.map(NetlinkSocket.open)).then((opened) => (sockets = opened));
     isOpening = true;
     const taken = sockets?.map((socket) => socket?.takeEvents());
-    const isUnchanged = wasListening && taken?.every((it) => it?.isComplete && it.events.length === 0);
+    const isUnchanged = wasListening && taken?.every((it) => it?.hasArrived === false);
     wasListening = sockets !== undefined;
     return !isUnchanged;
   };

@@ -12,6 +12,16 @@ export interface NetlinkMessage {
   readonly payload: Buffer;
 }
 
+export interface TakenEvents {
+  readonly events: readonly NetlinkMessage[];
+  /** Anything at all has happened, wanted or not. */
+  readonly hasArrived: boolean;
+  /** The kernel has dropped events that did not fit into the socket. */
+  readonly isLost: boolean;
+  /** Call again soon: a socket that has overflowed gets no events, and sends no signal, until it is empty. */
+  readonly hasMore: boolean;
+}
+
 /** A protocol, and the bits of the groups whose events the socket gets. */
 export interface NetlinkChannel {
   readonly protocol: number;
@@ -34,6 +44,10 @@ const family = 16;
 const socketType = 0o2004003;
 /** F_SETFL and F_SETOWN; O_NONBLOCK and O_ASYNC. */
 const [setFlags, setOwner, withSignals] = [4, 8, 0o24000];
+/** SOL_SOCKET and SO_RCVBUFFORCE, which needs CAP_NET_ADMIN. */
+const forcedBufferOption = [1, 33] as const;
+/** A firewall reports all changes of a reload at once. The kernel takes this memory only while events wait. */
+const watchedBufferOctets = 16 * 1024 * 1024;
 /** `struct nlmsghdr` */
 const header = { lengthAt: 0, typeAt: 4, flagsAt: 6, octets: 16 } as const;
 const types = { error: 2, done: 3 } as const;
@@ -42,7 +56,7 @@ const flags = { dumpRequest: 0x301, interrupted: 0x10 } as const;
 const attributeTypeMask = 0x3fff;
 /** The kernel makes no larger datagram of a list, and none of events. */
 const datagram = Buffer.allocUnsafeSlow(32 * 1024);
-/** More than fit into the socket by default. */
+/** For one turn of the event loop. */
 const eventDatagramsMax = 1_000;
 
 let calls: Promise<Calls | undefined> | undefined;
@@ -55,6 +69,7 @@ function callsOf({ call, check, errno }: CLibrary) {
     errno,
     socket: call<Call>('int socket(int, int, int)'),
     bind: call<Call>('int bind(int, void *, unsigned int)'),
+    setOption: call<Call>('int setsockopt(int, int, int, void *, unsigned int)'),
     fcntl: call<Call>('int fcntl(int, int, int)'),
     send: call<Call>('long send(int, void *, unsigned long, int)'),
     receive: call<Call>('long recv(int, void *, unsigned long, int)'),
@@ -103,17 +118,19 @@ export class NetlinkSocket {
     return messages.map(({ payload }) => payload);
   }
 
-  /** The events since the last call. The kernel drops those that do not fit into the socket, and says so. */
-  takeEvents(): { readonly events: readonly NetlinkMessage[]; readonly isComplete: boolean } {
+  /** Reads the events that wait. Only datagrams that contain `wanted` are taken apart, and without it none. */
+  takeEvents(wanted?: Buffer): TakenEvents {
     const events: NetlinkMessage[] = [];
-    let isComplete = true;
+    let isLost = false;
     for (let count = 0; count < eventDatagramsMax; count++) {
       const length = this.#receive();
-      if (length >= 0) events.push(...messagesIn(length));
-      else if (this.#calls.errno() === constants.errno.EAGAIN) return { events, isComplete };
-      else isComplete = false;
+      if (length >= 0) {
+        if (wanted !== undefined && datagram.subarray(0, length).includes(wanted)) events.push(...messagesIn(length));
+      } else if (this.#calls.errno() === constants.errno.EAGAIN) {
+        return { events, isLost, hasArrived: count > 0, hasMore: false };
+      } else isLost = true;
     }
-    return { events, isComplete: false };
+    return { events, isLost, hasArrived: true, hasMore: true };
   }
 
   /**
@@ -121,7 +138,11 @@ export class NetlinkSocket {
    * SIGIO (fcntl(2)). That signal ends a process that does not handle it, so the handler stays after `close`.
    */
   onEvents(listener: () => void): void {
-    const { check, fcntl } = this.#calls;
+    const { check, fcntl, setOption } = this.#calls;
+    const size = Buffer.alloc(4);
+    size.writeUInt32LE(watchedBufferOctets);
+    // If this fails, events are lost sooner, which `takeEvents` says.
+    setOption(this.#fd, ...forcedBufferOption, size, size.length);
     process.on('SIGIO', () => this.#isClosed || listener());
     check('fcntl', fcntl(this.#fd, setOwner, process.pid));
     check('fcntl', fcntl(this.#fd, setFlags, withSignals));

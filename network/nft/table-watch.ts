@@ -1,7 +1,13 @@
 // Finds out at once when somebody changes a table: from the kernel's events, or without the C library from `nft monitor`.
 
 import { once } from 'node:events';
-import { attributesIn, type NetlinkMessage, NetlinkSocket, netlinkChannels } from '../../common/host/netlink.ts';
+import {
+  attributesIn,
+  type NetlinkMessage,
+  NetlinkSocket,
+  netlinkChannels,
+  textAttribute,
+} from '../../common/host/netlink.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { monitorRules } from './nft.ts';
@@ -16,7 +22,7 @@ const lastRuleType = 8;
 const [familyOctets, tableAttribute] = [4, 1];
 const families: Readonly<Record<string, number>> = { inet: 1, ip: 2 };
 
-/** Gets true when rules of the table have changed, and false when that may have been missed. */
+/** Gets true if the rules of the table must be listed again, and false if asking whether it is there will do. */
 type OnChange = (isSeen: boolean) => void;
 
 interface Following {
@@ -49,22 +55,20 @@ export function tableWatch(environment: TaskEnvironment, table: string, onChange
 }
 
 async function follow(socket: NetlinkSocket, { clock, onChange, signal, table }: Following): Promise<void> {
+  const [family = '', name = ''] = table.split(' ');
+  const nameAttribute = textAttribute(tableAttribute, name);
+  const changesRules = ({ payload, type }: NetlinkMessage): boolean =>
+    (type & 0xff) <= lastRuleType &&
+    payload[0] === families[family] &&
+    String(attributesIn(payload.subarray(familyOctets), tableAttribute)[0]) === `${name}\0`;
   const look = (): void => {
     if (signal.aborted) return;
-    const { events, isComplete } = socket.takeEvents();
-    if (events.some((event) => changesRules(event, table))) onChange(true);
-    else if (!isComplete) onChange(false);
-    // A socket that has overflowed gets no further events, and sends no signal, until it is empty.
-    if (!isComplete) clock.atTurnEnd(look);
+    const { events, hasMore, isLost } = socket.takeEvents(nameAttribute);
+    if (isLost || events.some(changesRules)) onChange(true);
+    if (hasMore) clock.atTurnEnd(look);
   };
   socket.onEvents(look);
   look();
   onChange(false);
   if (!signal.aborted) await once(signal, 'abort');
-}
-
-function changesRules({ payload, type }: NetlinkMessage, table: string): boolean {
-  const [family = '', name] = table.split(' ');
-  if ((type & 0xff) > lastRuleType || payload[0] !== families[family]) return false;
-  return String(attributesIn(payload.subarray(familyOctets), tableAttribute)[0]) === `${name}\0`;
 }

@@ -388,7 +388,7 @@ async function outlivesReloads(t, env) {
 test('the plan outlives a reload of the firewall, an old saved ruleset, the guard and a reboot', outlivesReloads, {});
 test('the plan outlives all that also without koffi, when nft watches', outlivesReloads, withoutKoffi);
 
-test('the guard restores a dormant table, and one whose loss is among more events than its socket holds', async (t) => {
+test('the guard restores a dormant table, and one whose loss comes after thousands of other events', async (t) => {
   const { apply, directory, guard, machine } = await arrange(t);
   await apply(planOf({}));
   const listing = 'nft list table inet rollcall_guard 2>&1 || true';

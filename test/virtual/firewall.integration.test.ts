@@ -74,6 +74,8 @@ test('virtual maintain replaces a missing or stale table, and follows a set-up a
     `(echo flush ruleset; cat ${saved}) | nft -f -`,
     `nft -f ${saved}`,
     'nft flush table ip rollcall',
+    // The change comes after more events than fit into a socket by default.
+    "(echo 'table ip other { chain many {'; seq 5000 | sed 's/.*/tcp dport & accept/'; echo '}; }; flush table ip rollcall; delete table ip other') | nft -f -",
     "nft 'flush ruleset; add table ip rollcall; add chain ip rollcall programs'",
   ]) {
     await machine.shell(reload);
