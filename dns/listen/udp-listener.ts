@@ -19,8 +19,8 @@ const batchesMax = 4;
 /** How many batches a stopping listener answers at most: what a socket holds by default. */
 const lastBatchesMax = 20;
 
-/** How long a stopping listener waits for the responses of recursors. */
-const lateMsMax = 500;
+/** The stop of a process must be quick. */
+const usualLateMsMax = 500;
 
 export interface UdpListenerOptions {
   readonly host: string;
@@ -31,6 +31,8 @@ export interface UdpListenerOptions {
   readonly isShared?: boolean;
   /** Whether other sockets take over at its stop, so that the next process must not inherit it. */
   readonly isTemporary?: boolean;
+  /** How long its stop waits for the responses of recursors. */
+  readonly lateMsMax?: number;
 }
 
 interface LateResponse {
@@ -46,6 +48,7 @@ export class UdpListener {
   readonly #batches: DatagramBatches | undefined;
   readonly #isShared: boolean;
   readonly #isTemporary: boolean;
+  readonly #lateMsMax: number;
   readonly #socket: Socket;
   /** Known only with `batches`. */
   #fd: number | undefined;
@@ -58,7 +61,9 @@ export class UdpListener {
   #answerWaiting = (): void => {};
   #isStopped = false;
 
-  constructor({ host, responder, stats, batches, isShared = false, isTemporary = false }: UdpListenerOptions) {
+  constructor(options: UdpListenerOptions) {
+    const { host, responder, stats, batches, isShared = false, isTemporary = false } = options;
+    this.#lateMsMax = options.lateMsMax ?? usualLateMsMax;
     this.#host = host;
     this.#responder = responder;
     this.#stats = stats;
@@ -115,7 +120,7 @@ export class UdpListener {
     if (this.#isTemporary && this.#fd !== undefined) this.#batches!.divert(this.#fd, this.#host);
     if (this.#isTemporary) this.#answerWaiting();
     const isMet = (): boolean => this.#late === 0;
-    if (!isMet()) await waitUntil(realClock, { isMet, changes: toldTo(this.#stopping), timeoutMs: lateMsMax });
+    if (!isMet()) await waitUntil(realClock, { isMet, changes: toldTo(this.#stopping), timeoutMs: this.#lateMsMax });
     this.#answerWaiting();
     this.#isStopped = true;
     await new Promise<void>((resolve) => void this.#socket.close(resolve));

@@ -18,6 +18,8 @@ import type { Ask, FromThread, SharedAnswer, ThreadData, ToThread } from './mess
 import { ReadVersions } from './shared-versions.ts';
 
 const statsPeriodMs = 1_000;
+/** Nobody waits for the end of a thread, so it can outlast the slowest recursor. */
+const lateMsMax = 30_000;
 /** The main thread has the other answers. */
 const cacheBounds = { entriesMax: 20_000, octetsMax: 16 * 1024 * 1024 };
 
@@ -90,7 +92,7 @@ async function end(): Promise<void> {
 
 const batches = await loadDatagramBatches();
 const listeners = addresses.map(({ host }) =>
-  listenerFor({ host, responder, stats, batches, isShared: true, isTemporary: true }, own),
+  listenerFor({ host, responder, stats, batches, isShared: true, isTemporary: true, lateMsMax }, own),
 );
 for (const [at, listener] of listeners.entries()) await listener.open(addresses[at]!.port);
 realClock.every(statsPeriodMs, () => post({ kind: 'stats', stats }));

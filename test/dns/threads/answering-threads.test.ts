@@ -2,6 +2,7 @@
 // asked from many ports, and some reach each thread.
 
 import { createSocket } from 'node:dgram';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Worker } from 'node:worker_threads';
 import test, { type ExecutionContext } from 'ava';
 import { seededRandom } from '../../../common/runtime/random.ts';
@@ -153,6 +154,27 @@ testThreads('threads end when the load has gone, and lose neither a query nor it
   zone.stats.udpQueries += manyQueries;
   clock.advance(1_000);
   t.is(workers.length, 3);
+});
+
+testThreads('a thread that ends still sends the answers that take a second', async (t) => {
+  const { clock, grow, port, threads, zone } = await threaded(t);
+  await grow();
+  const respond = zone.responder.respond.bind(zone.responder);
+  const waiting: (() => void)[] = [];
+  zone.responder.respond = (packet, client) => {
+    const response = respond(packet, client) as Buffer;
+    return new Promise((resolve) => waiting.push(() => resolve(response)));
+  };
+  const answers = askFromMany(port, 'none.service', 'A');
+  await eventually('all queries wait', () => waiting.length === clientsPerQuestion);
+
+  clock.advance(15_000);
+  await sleep(1_000);
+  t.is(threads.size, 1);
+  for (const answer of waiting) answer();
+
+  t.is((await answers).length, clientsPerQuestion);
+  await eventually('the thread ends', () => threads.size === 0);
 });
 
 testThreads('without load, or at the limit, no thread starts', async (t) => {
