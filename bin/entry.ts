@@ -16,7 +16,7 @@ function renderedHelp(argv: readonly string[]): string | undefined {
 /** main.ts has the same commands, with the examples for their help. */
 function isPrivileged(argv: readonly string[]): boolean {
   const [word, second] = argv;
-  if (argv.includes('--help') || argv.includes('-h')) return false;
+  if (argv.some((each) => /^--?h(elp)?(=|$)/.test(each))) return false;
   return word === 'guard' || (word === 'virtual' && second === 'maintain');
 }
 
