@@ -14,7 +14,7 @@ export const nodeFlag = '--max-semi-space-size=16';
 export const serverFlags: readonly string[] = ['--heap-growing-percent=30', '--initial-old-space-size=128'];
 
 /**
- * For the roles that every machine runs; they come after `nodeFlag`. The first two keep a host 45 MB smaller under
+ * For the roles that every machine runs; they come after `nodeFlag`. The first two keep a host 28 MB smaller under
  * load. The last saves 4 MB of code for functions that seldom run; those that run often are optimized as before.
  */
 export const hostFlags: readonly string[] = ['--max-semi-space-size=4', '--heap-growing-percent=30', '--no-sparkplug'];
