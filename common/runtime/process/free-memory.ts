@@ -11,7 +11,7 @@ const busyShareMax = { trim: 0.5, collection: 0.05 } as const;
 /** Smaller changes of the size do not count, nor do those below a twentieth. */
 const changedBytesMin = 3_000_000;
 /** The last step of a collection stops the process, and grows with the heap. V8 shrinks a larger one by itself, minutes later. */
-const collectedHeapBytesMax = 128 * 1024 * 1024;
+const collectedHeapBytesMax = 160 * 1024 * 1024;
 /** Limits the cost for a process whose light load makes it grow again and again. */
 const collectionRestMs = 20_000;
 /** A collection usually ends within this time. */
@@ -23,7 +23,7 @@ const trimAgainMs = 60_000;
 
 export interface ProcessMemory {
   residentBytes(): number;
-  /** With its garbage. */
+  /** All pages of V8's heap, also the half-empty ones. */
   heapBytes(): number;
   /** For how long the event loop has worked since the start. */
   busyMs(): number;

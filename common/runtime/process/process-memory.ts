@@ -36,7 +36,7 @@ function loadCalls(): NonNullable<typeof calls> {
 
 export const processMemory: ProcessMemory = {
   residentBytes: () => process.memoryUsage.rss(),
-  heapBytes: () => process.memoryUsage().heapUsed,
+  heapBytes: () => process.memoryUsage().heapTotal,
   busyMs: () => performance.eventLoopUtilization().active,
   beginCollection: async () => (await loadCalls())?.beginCollection?.(),
   trim: async () => void (await loadCalls())?.trim?.(0),
