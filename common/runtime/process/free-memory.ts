@@ -12,8 +12,13 @@ const busyShareMax = { trim: 0.5, collection: 0.05 } as const;
 const changedBytesMin = 3_000_000;
 /** The last step of a collection stops the process, and grows with the heap. V8 shrinks a larger one by itself, minutes later. */
 const collectedHeapBytesMax = 160 * 1024 * 1024;
-/** Limits the cost for a process whose light load makes it grow again and again. */
-const collectionRestMs = 20_000;
+/**
+ * A collection also discards optimized code, which the next burst must compile again. So the rest between two
+ * collections doubles while bursts keep coming.
+ */
+const restMs = { min: 20_000, max: 600_000 } as const;
+/** A collection that gains this much has followed a burst. */
+const burstBytesMin = 10_000_000;
 /** A collection usually ends within this time. */
 const collectionMs = 500;
 /** A collection leaves half-empty pages, which only the next one can compact. */
@@ -39,6 +44,7 @@ export function returnFreeMemory(memory: ProcessMemory, environment: TaskEnviron
   let trimmed = { atMs: Number.POSITIVE_INFINITY, bytes: memory.residentBytes() };
   /** When the last collection was, and the smallest size since. */
   let collected = { atMs: Number.NEGATIVE_INFINITY, bytes: trimmed.bytes };
+  let nextRestMs: number = restMs.min;
 
   /** Since the last call. */
   const busyShare = (): number => {
@@ -54,6 +60,7 @@ export function returnFreeMemory(memory: ProcessMemory, environment: TaskEnviron
   };
 
   const collect = async (): Promise<void> => {
+    const [isSoon, grownBytes] = [look.atMs < collected.atMs + 4 * nextRestMs, trimmed.bytes];
     for (let count = 0; count < collectionsInRowMax; count++) {
       const before = trimmed.bytes;
       await memory.beginCollection();
@@ -63,13 +70,15 @@ export function returnFreeMemory(memory: ProcessMemory, environment: TaskEnviron
       if (isBusy || !exceeds(before, trimmed.bytes)) break;
     }
     collected = trimmed;
+    if (!isSoon) nextRestMs = restMs.min;
+    else if (grownBytes - trimmed.bytes >= burstBytesMin) nextRestMs = Math.min(2 * nextRestMs, restMs.max);
   };
 
   const run = async (): Promise<number> => {
     const share = busyShare();
     if (share > busyShareMax.trim) return lookEveryMs;
     if (exceeds(memory.residentBytes(), trimmed.bytes) || look.atMs >= trimmed.atMs + trimAgainMs) await trim();
-    const isDue = exceeds(trimmed.bytes, collected.bytes) && look.atMs >= collected.atMs + collectionRestMs;
+    const isDue = exceeds(trimmed.bytes, collected.bytes) && look.atMs >= collected.atMs + nextRestMs;
     if (isDue && share <= busyShareMax.collection && memory.heapBytes() <= collectedHeapBytesMax) await collect();
     return lookEveryMs;
   };

@@ -90,11 +90,27 @@ test('a process that has shrunk by itself is collected when it grows again', asy
   t.is(megabytes(), 50);
 });
 
+test('a burst in every minute soon gets a collection only every ten minutes, and one after a quiet hour at once', async (t) => {
+  const { clock, megabytes, state } = simulated();
+  const bursts = clock.every(60_000, () => (state.garbage = 80));
+  await clock.runFor(1_800_000);
+  const before = state.collections;
+  await clock.runFor(3_600_000);
+  t.true(state.collections - before <= 6 * 3, String(state.collections - before));
+  bursts.cancel();
+  await clock.runFor(3_600_000);
+  for (const round of ['first', 'second']) {
+    state.garbage = 80;
+    await clock.runFor(30_000);
+    t.is(megabytes(), 50, round);
+  }
+});
+
 test('a light load that keeps leaving garbage gets at most one row of collections in 20 seconds', async (t) => {
   const { clock, state } = simulated();
   clock.every(1_000, () => (state.garbage += 1));
   await clock.runFor(200_000);
-  t.true(state.collections >= 9 && state.collections <= 30, String(state.collections));
+  t.true(state.collections > 3 && state.collections <= 30, String(state.collections));
 });
 
 (hasLibrary ? test : test.skip)('V8 collects and shrinks its heap when it is asked to', (t) => {
