@@ -46,6 +46,9 @@ const quietLoadMax = 0.5;
  */
 const otherWorkPercentMax = 20;
 
+/** Read before the first table is written, which changes the checkout. */
+const commit = sourceCommit(root);
+
 /** What the figures depend on. */
 function conditions(used: readonly Tool[] = tools): string[] {
   const versions = used.flatMap((tool) => {
@@ -54,7 +57,7 @@ function conditions(used: readonly Tool[] = tools): string[] {
   });
   const memory = `${Math.round(totalmem() / 2 ** 30)} GiB`;
   return [
-    `Rollcall ${rollcallVersion()} (${sourceCommit(root)}) on Node.js ${process.versions.node}, ${new Date().toISOString().slice(0, 10)}.`,
+    `Rollcall ${rollcallVersion()} (${commit}) on Node.js ${process.versions.node}, ${new Date().toISOString().slice(0, 10)}.`,
     `${versions.join(', ')}.`,
     `${availableParallelism()} cores (${cpus()[0]?.model}), ${memory}, Linux ${parseFloat(release())}.`,
   ];

@@ -69,12 +69,14 @@ export const machine: Suite = {
     await sleep(n.idleMs);
     record(columns.time, msPerSecond, (pid) => ((familySeconds(pid) - before.get(pid)!) * 1e6) / n.idleMs);
     record(columns.idle, units.megabytes, anonymous);
+    // One after the other, because the faster one would have given memory back while it waited for the slower one.
+    await query(run, theirs.machine, { domain: 'consul', port: 8600, count: n.queries });
+    const theirBurst = anonymous(theirs.pid);
     await Promise.all([
       query(run, ours.machine, { domain: 'rollcall.internal', port: 53, count: n.queries }),
-      query(run, theirs.machine, { domain: 'consul', port: 8600, count: n.queries }),
       request(ours.machine, n.requests),
     ]);
-    record(columns.burst, units.megabytes, anonymous);
+    record(columns.burst, units.megabytes, (pid) => (pid === theirs.pid ? theirBurst : anonymous(pid)));
     await sleep(n.restMs);
     record(columns.rested, units.megabytes, anonymous);
   },
