@@ -46,8 +46,10 @@ export function ownedBy(owner: string, sweep?: SweepRule): Lifetime {
 
 export function latest(count: number): Lifetime {
   // `toLocaleString` would load ICU into every host.
-  const digits = String(count).replace(/\B(?=(\d{3})+$)/g, ',');
-  return { by: 'age', text: `when the key is no longer among the newest ${digits} of its kind` };
+  const digits = [...String(count)].map((digit, at, all) =>
+    at > 0 && (all.length - at) % 3 === 0 ? `,${digit}` : digit,
+  );
+  return { by: 'age', text: `when the key is no longer among the newest ${digits.join('')} of its kind` };
 }
 
 /** `since` completes "35 days after …". */

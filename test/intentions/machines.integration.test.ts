@@ -248,8 +248,8 @@ test('the kernel and /proc name the same listeners', async (t) => {
   const machine = await IsolatedMachine.create(t);
   const program = `import { readListeners } from '${new URL('../../network/intentions/real-listeners.js', import.meta.url)}';
     console.log(JSON.stringify(await readListeners(new Set([1000, 1001, 1002, 1003, 1004, 2999]))))`;
-  const server = `const listen = (port, host) => events.once(net.createServer().listen(port, host), 'listening');
-    const bind = (type, ...place) => events.once(dgram.createSocket(type).bind(...place), 'listening');
+  const server = `const listen = (port, host) => new Promise((done) => net.createServer().listen(port, host, done));
+    const bind = (type, ...place) => new Promise((done) => dgram.createSocket(type).bind(...place, done));
     (async () => {
       await Promise.all([listen(1000, '0.0.0.0'), listen(1001, '::'), listen(1002, '::ffff:127.0.0.2'), bind('udp6', 1000, '::1')]);
       process.seteuid(1234);

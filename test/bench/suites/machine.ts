@@ -133,7 +133,7 @@ function writeServices({ cleanup }: Run): string {
 
 async function serveChecks(machine: IsolatedMachine): Promise<void> {
   const program = `Promise.all(${JSON.stringify(services)}.map(({ port }) =>
-    events.once(http.createServer((_, out) => out.end('x'.repeat(500))).listen(port), 'listening'),
+    new Promise((done) => http.createServer((_, out) => out.end('x'.repeat(500))).listen(port, done)),
   )).then(() => console.log('ready'))`;
   await machine.start([process.execPath, '-e', program]).waitFor('ready');
 }
