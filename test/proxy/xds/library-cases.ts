@@ -48,7 +48,9 @@ export function declareLibraryCases(language: GrpcLanguage): void {
   test(`${language} takes tags, aliases, ports, priorities, host names and equal addresses`, async (t) => {
     const site = await startXdsSite(t);
     const early = await site.dial(language, 'shop');
-    t.is((await early.call(1)).errors[0]?.code, 14, 'a missing service fails at once');
+    // The delay makes the deadline 13 s. That is time for a JVM to load its classes, but a library that misses a resource
+    // waits for 15 s.
+    t.is((await early.call(1, { delayMs: 8_000 })).errors[0]?.code, 14, 'a missing service fails at once');
     const spare = await site.serve('web', 'spare', { priority: 5, tags: ['v1.2'] });
     const first = await site.serve('web', 'first', { address: 'localhost' });
     const ports = [
