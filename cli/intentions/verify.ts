@@ -8,6 +8,7 @@ import { followAlias } from '../reads/routing-read.ts';
 import { placeOf } from '../service/place.ts';
 import { printService } from '../service-output.ts';
 import { defineVerb, noOptions } from '../verb.ts';
+import { limitNotes } from './entry-notes.ts';
 import { serviceOf } from './input-checks.ts';
 import { withRightsAdvice } from './intention-record.ts';
 import { readFacts } from './standing.ts';
@@ -25,6 +26,7 @@ export const intentionVerify = defineVerb({
     const [{ mode }, trials] = [facts.intention, await tryInstances(session, facts)];
     const notes = ['UDP is not tested', 'an instance that is down looks like one that refuses, and proves nothing'];
     if (mode === 'log') notes.unshift(`${service} is in the mode log, so everybody is expected to get in`);
+    else notes.push(...limitNotes(facts).map((limit) => `${limit}, which is not tested`));
     const nodes = [...new Set(facts.instances.map(({ node }) => node))];
     const open = nodes.filter((node) => viaOf(facts.records, service, node) === undefined);
     if (open.length < nodes.length) {

@@ -174,7 +174,7 @@ test('operators and ordinary users read intentions, and a change needs the grant
   t.like(await asBob('intention allow report db'), { exitCode: 0, stderr: '' });
 });
 
-test('show and enforce state the limit for programs of another machine, and all three report an obstacle', async (t) => {
+test('the commands state the limit for programs of another machine, and report an obstacle', async (t) => {
   const { report, run } = await guardedSite(t);
   const limit = /every program on app-1 can get in through a load balancer/;
   await run('intention allow report db');
@@ -193,6 +193,7 @@ test('show and enforce state the limit for programs of another machine, and all 
     t.regex(text, /billing on app-1: it is absent; add it/);
   }
   t.regex(JSON.parse((await run('intention show db -w json')).stdout).limits.join(), limit);
+  t.regex((await run('intention verify db', { testPort: async () => 'dead' })).stderr, limit);
   const { stdout } = await run('doctor');
   t.regex(stdout, /warning +intentions.*billing on app-1: it is absent/);
   t.notRegex(stdout, /rootless/);
