@@ -10,7 +10,7 @@ import { runToEnd } from './verb-run.ts';
 
 /** They run until they are stopped, wait, contact another system, or change this machine. */
 const apart =
-  /^(service (register|watch|wait|traffic)|acl import|datacenter add|resolver|virtual (setup|maintain)|coredns|token|profile|debug)|--watch/;
+  /^(service (register|watch|wait|traffic)|node reset|acl import|datacenter add|resolver|virtual (setup|maintain)|coredns|token|profile|debug)|--watch/;
 
 const commands = verbs
   .flatMap(({ name }) => (examples[name] ?? []).map((rest) => `${name} ${rest}`.replace(/ > .*/, '').trim()))
@@ -25,11 +25,14 @@ async function filledCluster(t) {
   for (const value of ['old', 'new'])
     for (const key of ['app/config', 'config/web/port']) await core.run('kv', 'put', key, value);
   writeFileSync('services.yaml', 'services: {web: {rules: {idle-timeout: 1m}}}');
+  await core.run('intention', 'allow', 'billing', 'db', '--force');
+  writeFileSync('billing.token', 'secret');
   writeFileSync('keys.json', '[{"key":"a","value":""}]');
   return core;
 }
 
-test('with -w json, every command prints one JSON document, or fails and prints nothing', async (t) => {
+// This test goes first, because the examples that create files fail if the other test has created them.
+test.serial('with -w json, every command prints one JSON document, or fails and prints nothing', async (t) => {
   t.timeout(240_000);
   const core = await filledCluster(t);
   const { id } = JSON.parse(await core.run('join-token', 'create', '-w', 'json'));
