@@ -1,10 +1,18 @@
 // What each gRPC library must do with our resources. A test file declares these cases for its languages.
 
-import { eventually } from '../../harness/eventually.ts';
+import { deadlineMs, eventually } from '../../harness/eventually.ts';
 import { testUnless } from '../../harness/tools.ts';
 import { missingGrpcClient } from './grpc-clients.ts';
 import type { GrpcLanguage } from './programs.ts';
 import { reaches, startXdsSite } from './xds-site.ts';
+
+/** What a call fails with if the list of endpoints is empty. For a resource that never comes, the message is another. */
+const emptyList: Record<GrpcLanguage, RegExp> = {
+  go: /no targets to pick from/,
+  java: /No usable endpoint/,
+  node: /empty priority list/,
+  python: /contains no localities/,
+};
 
 export function declareLibraryCases(language: GrpcLanguage): void {
   const test = testUnless(missingGrpcClient(language)).serial;
@@ -48,9 +56,10 @@ export function declareLibraryCases(language: GrpcLanguage): void {
   test(`${language} takes tags, aliases, ports, priorities, host names and equal addresses`, async (t) => {
     const site = await startXdsSite(t);
     const early = await site.dial(language, 'shop');
-    // The delay makes the deadline 13 s. That is time for a JVM to load its classes, but a library that misses a resource
-    // waits for 15 s.
-    t.is((await early.call(1, { delayMs: 8_000 })).errors[0]?.code, 14, 'a missing service fails at once');
+    // The delay extends the deadline, because a JVM loads its classes during the first call.
+    const [failure] = (await early.call(1, { delayMs: deadlineMs })).errors;
+    t.is(failure?.code, 14);
+    t.regex(failure!.message, emptyList[language], 'a missing service is an empty list, for which no call waits');
     const spare = await site.serve('web', 'spare', { priority: 5, tags: ['v1.2'] });
     const first = await site.serve('web', 'first', { address: 'localhost' });
     const ports = [
