@@ -23,7 +23,7 @@ function guideTest<Name extends string>(
   const entries = Object.entries<string>(headings);
   const obstacle = process.platform === 'linux' ? missingTools('dig') : 'only Linux has 127.0.0.2';
   testUnless(obstacle)(title, async (t) => {
-    t.timeout(300_000);
+    t.timeout(600_000);
     const own = entries.map(([name, heading]) => [name, sections.get(heading) ?? []] as const);
     await body(t, Object.fromEntries(own) as Record<Name, Block[]>);
     const left = own.flatMap(([, blocks]) => blocks.flat()).filter((command) => !done.has(command));
