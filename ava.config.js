@@ -15,8 +15,6 @@ export default {
   files: [`${tests}/**/*.test.js`, ...(process.env.ROLLCALL_TEST_GROUPS ? [] : [`!${tests}/groups/**`])],
   require: [`./${tests}/runner/file-process.js`],
   workerThreads: false,
-  // Node.js 20 warns of its mock timers.
-  nodeArguments: ['--disable-warning=ExperimentalWarning'],
   // More than the cores of CI: many files wait. The full run has more processes in each file.
   concurrency: process.env.ROLLCALL_TEST_QUICK ? 6 : 4,
   // Without the end of any test. Conditions have a limit of their own, far below (harness/eventually.ts).

@@ -57,7 +57,7 @@ const programOptions = {
   splitting: true,
   format: 'esm',
   platform: 'node',
-  target: 'node20',
+  target: 'node26',
   // V8 keeps the text of every module, and comments and indentation are a quarter of it.
   minifyWhitespace: true,
   lineLimit: 120,

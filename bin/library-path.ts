@@ -1,4 +1,4 @@
-// The archive has its own C++ library, which its launcher puts first in LD_LIBRARY_PATH. The system
+// The packages have libraries of their own, which the launcher puts first in LD_LIBRARY_PATH. The system
 // has read that variable by the time this runs. Script checks and the programs of `rollcall run`
 // must get the value that the user gave.
 

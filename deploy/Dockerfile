@@ -1,5 +1,5 @@
 # Build stage: compiles, then drops what only building needs.
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /build
 COPY .npmrc package.json package-lock.json tsconfig.json ./
 COPY common common
@@ -20,12 +20,9 @@ COPY deploy deploy
 COPY test test
 RUN npm ci && npm prune --omit=dev --ignore-scripts && rm -rf dist/test
 
-# The product: libatomic1 for the RocksDB binding, no compiler, no root.
-FROM node:24-bookworm-slim
-RUN apt-get update \
- && apt-get install -y --no-install-recommends libatomic1 \
- && rm -rf /var/lib/apt/lists/* \
- && useradd --system --uid 10001 --home-dir /var/lib/rollcall --create-home rollcall \
+# The product: no compiler, no root.
+FROM node:26-bookworm-slim
+RUN useradd --system --uid 10001 --home-dir /var/lib/rollcall --create-home rollcall \
  && chgrp 0 /var/lib/rollcall \
  && chmod 770 /var/lib/rollcall
 COPY --from=build /build/package.json /usr/lib/rollcall/package.json

@@ -19,7 +19,7 @@ jobs:
     timeout-minutes: 45
     # .ci/run installs the packages of Debian 12. As root, its tests make namespaces, mounts and firewalls.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init --shm-size 4g
     steps:
       - uses: actions/checkout@v4

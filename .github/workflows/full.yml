@@ -20,7 +20,7 @@ jobs:
         shard: [1, 2, 3, 4]
     # The container and the first steps are those of ci.yml.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init --shm-size 4g
     steps:
       - uses: actions/checkout@v4
@@ -37,7 +37,7 @@ jobs:
   remember:
     needs: test
     runs-on: ubuntu-24.04
-    container: node:20-bookworm
+    container: node:26-bookworm
     steps:
       - run: mkdir .ci && echo "$GITHUB_SHA is the commit of the last full run." >.ci/last-full-run
       - uses: actions/cache/save@v4

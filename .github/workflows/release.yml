@@ -14,7 +14,7 @@ jobs:
   release:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
-    container: node:20-bookworm
+    container: node:26-bookworm
     # It has the secret SIGNING_KEY.
     environment: release
     steps:

@@ -1,7 +1,7 @@
 // Fetches the public keys of an issuer: its JWKS (RFC 7517), perhaps by way of OpenID Connect Discovery.
 // issuer-keys.ts decides when.
 
-import { createPublicKey, type JsonWebKey, type KeyObject } from 'node:crypto';
+import { createPublicKey, type KeyObject, type webcrypto } from 'node:crypto';
 import { sendRequest } from '../../common/http/send-request.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
@@ -37,7 +37,7 @@ export async function fetchKeys({ ca, kind, url }: IssuerPlace, clock: Clock): P
   const { keys } = await fetchObject(kind === 'jwks' ? new URL(url) : await discover(url, fetching), fetching);
   if (!Array.isArray(keys)) throw new Error('the answer has no list of keys');
   if (keys.length > keysMax) throw new Error(`the answer has more than ${keysMax} keys`);
-  return keys.flatMap((jwk: JsonWebKey | null) => {
+  return keys.flatMap((jwk: (webcrypto.JsonWebKey & { readonly kid?: unknown }) | null) => {
     const key =
       jwk === null || jwk.use === 'enc' ? undefined : attempt(() => createPublicKey({ key: jwk, format: 'jwk' }));
     return key === undefined || keyProblem(key) !== undefined ? [] : { id: String(jwk?.kid ?? ''), key };

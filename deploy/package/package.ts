@@ -55,7 +55,7 @@ async function write(name: string, content: Buffer): Promise<void> {
   console.log(`${(content.length / 1e6).toFixed(1).padStart(6)} MB  ${name}`);
 }
 
-/** What `npm sbom` lists, Node.js and libstdc++; without the time and the random number of this run. */
+/** What `npm sbom` lists, Node.js and its libraries; without the time and the random number of this run. */
 function billOfMaterials(): string {
   const args = ['sbom', '--sbom-format=cyclonedx', '--sbom-type=application', '--omit=dev', '--package-lock-only'];
   const { serialNumber: _, ...bill } = JSON.parse(execFileSync('npm', args, { cwd: root, encoding: 'utf8' }));
@@ -64,6 +64,7 @@ function billOfMaterials(): string {
   bill.metadata.timestamp = new Date(mtime * 1000).toISOString();
   for (const [type, name, version] of [
     ['application', 'node', parts.nodeVersion],
+    ['library', 'libatomic', parts.libatomicVersion],
     ['library', 'libstdcxx', parts.libstdcxxVersion],
   ]) {
     bill.components.push({ type, name, version, purl: `pkg:generic/${name}@${version}` });

@@ -1,5 +1,5 @@
 // What the packages contain but `npm ci` does not install: Node.js and native libraries for the
-// target platform, from npm, the C library for images, from Debian, and the C++ library for archives,
+// target platform, from npm, the C library for images and libatomic, from Debian, and the C++ library for archives,
 // from conda-forge. Versions and digests are fixed, in parts.json and package-lock.json, and every
 // download is compared with its digest.
 
@@ -63,6 +63,12 @@ export class Parts {
     return this.#pinned.libstdcxx.version;
   }
 
+  get libatomicVersion(): string {
+    return this.debianIds('x64')
+      .find((id) => id.startsWith('libatomic1@'))!
+      .split('@')[1]!;
+  }
+
   /** `NAME@VERSION` of the packages in `libraries`. */
   debianIds(architecture: Architecture): string[] {
     return Object.keys(this.#pinned.debian[architecture]).map((path) => basename(path).split('_', 2).join('@'));
@@ -74,6 +80,13 @@ export class Parts {
     const archive = await this.#cached(basename(path), digest, sha256, () => fromMirrors(condaMirrors, path));
     const tree = await treeOf(unzstd(storedMember(archive, 'pkg-')));
     const [file = 'lib/libstdc++.so.6.*'] = tree.entries.find(([name]) => name.startsWith('lib/libstdc++.so.6.')) ?? [];
+    return tree.read(file);
+  }
+
+  /** Node.js needs this library, which many hosts lack. Debian's build runs with an old C library too. */
+  async libatomic(architecture: Architecture): Promise<Buffer> {
+    const tree = await this.libraries(architecture);
+    const [file = 'libatomic.so.1.*'] = tree.entries.find(([name]) => name.includes('/libatomic.so.1.')) ?? [];
     return tree.read(file);
   }
 

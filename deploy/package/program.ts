@@ -6,7 +6,6 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { build, type Plugin } from 'esbuild';
 import { programFiles, unbundled } from '../../bin/bundle.ts';
-import { withoutLibrary } from './elf.ts';
 import { FileTree } from './file-tree.ts';
 
 export interface Platform {
@@ -70,7 +69,7 @@ export async function separateUsersModule(): Promise<Buffer> {
     write: false,
     format: 'esm',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     banner: { js: `import { createRequire } from 'node:module';\nconst require = createRequire(import.meta.url);` },
     external: unbundled,
     logLevel: 'warning',
@@ -88,7 +87,7 @@ export async function storeFiles(root: string, { os, cpu }: Platform): Promise<F
     write: false,
     format: 'cjs',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     logLevel: 'warning',
     plugins: [
       {
@@ -106,7 +105,5 @@ export async function storeFiles(root: string, { os, cpu }: Platform): Promise<F
   const prebuilt = join(binding, 'prebuilds', `${os}-${cpu}`);
   const library = (await readdir(prebuilt)).find((name) => name.endsWith('.node'));
   if (library === undefined) throw new Error(`the RocksDB binding has no library for ${os}-${cpu}`);
-  const native = await readFile(join(prebuilt, library));
-  // The binding asks for libatomic, which many hosts lack, and uses nothing of it.
-  return tree.file('rocksdb.node', os === 'linux' ? withoutLibrary(native, 'libatomic.so.1') : native, 0o755);
+  return tree.file('rocksdb.node', await readFile(join(prebuilt, library)), 0o755);
 }

@@ -20,7 +20,7 @@ const documentation = 'usr/share/doc/rollcall';
 /** Finds its files wherever the tree was unpacked. bin/library-path.ts takes the variable back. */
 const launcher = `#!/bin/sh
 self=$(readlink -f "$0") && home=\${self%/bin/*} || exit
-[ ! -d "$home/lib" ] || export LD_LIBRARY_PATH="$home/lib\${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
+export LD_LIBRARY_PATH="$home/lib\${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
 [ "$1" = server ] && flag='${serverFlags.join(' ')}' || flag=
 case "$1" in host | agent | dns | proxy) flag='${hostFlags.join(' ')}' ;; esac
 case "$1 $2" in 'guard '* | 'virtual maintain') flag='${guardFlags.join(' ')}' ;; esac
@@ -28,7 +28,7 @@ exec "$home/bin/node" ${nodeFlag} $flag "$home/program/main.js" "$@"
 `;
 
 const separateUsersLauncher = `#!/bin/sh
-exec /${home}/bin/node /${home}/separate-users.js
+LD_LIBRARY_PATH=/${home}/lib exec /${home}/bin/node /${home}/separate-users.js
 `;
 
 /** What the program needs at run time, without settings and documentation. */
@@ -72,6 +72,7 @@ export async function systemTree(
     'usr/bin/rollcall',
     '../lib/rollcall/bin/rollcall',
   );
+  tree.file(`${home}/lib/libatomic.so.1`, await parts.libatomic(architecture), 0o755);
   const read = (path: string): Promise<Buffer> => readFile(join(root, path));
   for (const unit of await readdir(join(root, 'deploy/systemd'))) {
     tree.file(`usr/lib/systemd/system/${unit}`, await read(`deploy/systemd/${unit}`));
@@ -115,7 +116,7 @@ interface Sources {
   readonly architecture: Architecture;
 }
 
-/** Writes the licences of the program, of Node.js, and of the other parts with these ids. */
+/** Writes the licences of the program, of Node.js with libatomic, and of the other parts with these ids. */
 export async function addCopyright(
   tree: FileTree,
   { root, parts, architecture }: Sources,
@@ -123,7 +124,8 @@ export async function addCopyright(
 ): Promise<FileTree> {
   // That file covers what is built into Node.js as well.
   const licence = (await parts.node(architecture)).read('LICENSE').toString();
-  const others = [{ id: `node@${parts.nodeVersion}`, licence }, ...ids.map((id) => ({ id }))];
+  const libraries = new Set([`libatomic1@${parts.libatomicVersion}`, ...ids]);
+  const others = [{ id: `node@${parts.nodeVersion}`, licence }, ...[...libraries].map((id) => ({ id }))];
   return tree.file(`${documentation}/copyright`, await licenceTexts(root, others));
 }
 

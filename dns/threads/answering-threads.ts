@@ -129,7 +129,7 @@ export class AnsweringThreads {
     const thread: Thread = { worker, stats: createStats(), state: 'starting' };
     this.#threads.add(thread);
     worker.on('message', (message: FromThread) => this.#receive(thread, message));
-    worker.on('error', (error) => this.#pause(error));
+    worker.on('error', (error: Error) => this.#pause(error));
     worker.on('exit', () => {
       this.#threads.delete(thread);
       this.#past = addStats([this.#past, thread.stats]);

@@ -55,7 +55,7 @@ export function startKeeperThread(
       else if ('counts' in news) ({ counts } = news);
       else log[news.level](news.message, news.fields);
     });
-    worker.on('error', (error) => {
+    worker.on('error', (error: Error) => {
       log.error('the thread of the keeper has failed', { error: error.stack });
       setFailing([]);
       [vacantServices, counts] = [0, undefined];

@@ -23,8 +23,7 @@ export function explainLoadFailure(error: unknown): Error {
         `${advice}: see docs/reference/packages.md`,
     );
   }
-  const advice = reason.includes('libatomic') ? '; install libatomic1 (apt-get install libatomic1)' : '';
-  return new Error(`the RocksDB binding cannot be loaded${advice}: ${reason}`, { cause: error });
+  return new Error(`the RocksDB binding cannot be loaded: ${reason}`, { cause: error });
 }
 
 /** RocksDB distinguishes kinds of failure only in the message text. */

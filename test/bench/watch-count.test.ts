@@ -5,7 +5,7 @@ import { messageArbitrary } from '../common/wire/api/message-arbitrary.ts';
 import fc from '../harness/fast-check.ts';
 import { countWatch, type WatchCount } from './watch-count.ts';
 
-test('the counter and the codec agree about a watch response', (t) => {
+test('the counter and the codec agree about a watch response', async (t) => {
   const count: WatchCount = { watchId: 1, created: true, canceled: true, events: 9 };
   const property = fc.property(messageArbitrary(WatchResponse), fc.nat(5), (answer, offset) => {
     // Watch ids start at zero; negative ones never get events.
@@ -16,6 +16,6 @@ test('the counter and the codec agree about a watch response', (t) => {
     const { watchId, created, canceled } = sent;
     t.deepEqual(count, { watchId, created, canceled, events: sent.events.length });
   });
-  fc.assert(property);
+  await fc.assert(property);
   t.pass();
 });

@@ -11,14 +11,14 @@ import fc from '../harness/fast-check.ts';
 
 const octets = fc.uint8Array({ maxLength: 40 }).map((bytes) => Buffer.from(bytes));
 
-test('octets survive as text, valid UTF-8 or not', (t) => {
-  fc.assert(fc.property(octets, (bytes) => bytesOf(textOf(bytes)).equals(bytes)));
-  fc.assert(fc.property(fc.string({ unit: 'grapheme' }), (text) => bytesOf(text).equals(Buffer.from(text))));
+test('octets survive as text, valid UTF-8 or not', async (t) => {
+  await fc.assert(fc.property(octets, (bytes) => bytesOf(textOf(bytes)).equals(bytes)));
+  await fc.assert(fc.property(fc.string({ unit: 'grapheme' }), (text) => bytesOf(text).equals(Buffer.from(text))));
   t.is(textOf(Buffer.from('é€😀')), 'é€😀');
 });
 
-test('what is quoted unquotes to the same octets', (t) => {
-  fc.assert(fc.property(octets, (bytes) => bytesOf(goUnquote(goQuote(bytes))!).equals(bytes)));
+test('what is quoted unquotes to the same octets', async (t) => {
+  await fc.assert(fc.property(octets, (bytes) => bytesOf(goUnquote(goQuote(bytes))!).equals(bytes)));
   t.is(goQuote(Buffer.from([0xff, 0x41, 0x0a, 0x07, 0x22, 0x5c, 0x7f])), '"\\xffA\\n\\a\\"\\\\\\x7f"');
   t.is(goQuote('é\u2028\u{1f600}\u{e0001}\u00a0'), '"é\\u2028\u{1f600}\\U000e0001\\u00a0"');
 });

@@ -154,7 +154,7 @@ async function sendEverything(t: ExecutionContext, wire: Wire, { compare }: { co
   for (const [number, method] of everyMethod.entries()) {
     if (!wire.carries(method)) continue;
     await emptied(wire);
-    const requests = badRequests(messageTypeOf(method.request), number);
+    const requests = await badRequests(messageTypeOf(method.request), number);
     sent += requests.length;
     const { refused, wrong } = await sendOnce(wire, method, requests);
     if (compare) wrong.push(...(await changing(wire, method, refused)));

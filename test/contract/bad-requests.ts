@@ -18,10 +18,10 @@ const randomPerType = 8;
 const contradictionsPerType = 8;
 
 /** Requests of one type; `seed` determines the random ones. */
-export function badRequests(type: MessageType<unknown>, seed: number): BadRequest[] {
+export async function badRequests(type: MessageType<unknown>, seed: number): Promise<BadRequest[]> {
   const single = edgesOfFields(type, 0).map(({ what, fields }) => ({ what, message: type.create(fields) }));
-  const random = fc.sample(messageArbitrary(type), { numRuns: randomPerType, seed });
-  const contradictions = fc.sample(contradiction(type), { numRuns: contradictionsPerType, seed });
+  const random = await fc.sample(messageArbitrary(type), { numRuns: randomPerType, seed });
+  const contradictions = await fc.sample(contradiction(type), { numRuns: contradictionsPerType, seed });
   return [
     { what: 'nothing', message: type.create() },
     ...single,

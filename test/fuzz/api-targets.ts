@@ -26,14 +26,16 @@ function typeOf(input: Buffer): MessageType<unknown> {
 }
 
 /** Samples of every type, encoded by `write`, after their selectors. */
-function samples(write: (type: MessageType<unknown>, message: unknown) => Buffer): () => Buffer[] {
-  return () =>
-    types.flatMap((type, number) => {
+function samples(write: (type: MessageType<unknown>, message: unknown) => Buffer): () => Promise<Buffer[]> {
+  return async () => {
+    const groups = types.map(async (type, number) => {
       const selector = Buffer.alloc(selectorBytes);
       selector.writeUInt16BE(number, 0);
-      const messages = fc.sample(messageArbitrary(type), { numRuns: samplesPerType, seed: number });
+      const messages = await fc.sample(messageArbitrary(type), { numRuns: samplesPerType, seed: number });
       return messages.map((message) => Buffer.concat([selector, write(type, message)]));
     });
+    return (await Promise.all(groups)).flat();
+  };
 }
 
 /** A message that can be decoded must be the same after encoding and decoding it again. */

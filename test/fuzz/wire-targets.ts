@@ -174,8 +174,8 @@ function sealed(input: Buffer): Buffer {
   return frame;
 }
 
-const peerFrames = (): Buffer[] =>
-  fc.sample(fc.array(peerMessage, { minLength: 1, maxLength: 3 }), { numRuns: 200, seed: 1 }).map(encodeFrame);
+const peerFrames = async (): Promise<Buffer[]> =>
+  (await fc.sample(fc.array(peerMessage, { minLength: 1, maxLength: 3 }), { numRuns: 200, seed: 1 })).map(encodeFrame);
 
 function readPeerFrame(frame: Buffer): void {
   decodeFrame(frame, from, to, () => undefined);
@@ -198,7 +198,8 @@ const snapshotFrames = (): Buffer[] => [
   encodeSnapshotFrame({ kind: 'progress', totals: { rows: 2, bytes: 202 } }),
 ];
 
-const unsealed = (make: () => Buffer[]) => (): Buffer[] => make().map((frame) => frame.subarray(4));
+const unsealed = (make: () => Buffer[] | Promise<Buffer[]>) => async (): Promise<Buffer[]> =>
+  (await make()).map((frame) => frame.subarray(4));
 
 // ---- DNS
 

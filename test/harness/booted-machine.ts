@@ -166,3 +166,6 @@ export function firstProcess(pid: number): number | undefined {
   }
   return undefined;
 }
+
+/** Runs a test's script in a machine that has the package, and no other Node.js. */
+export const packagedNode = '/usr/bin/env LD_LIBRARY_PATH=/usr/lib/rollcall/lib /usr/lib/rollcall/bin/node';

@@ -5,7 +5,7 @@ import type { ResolverOptions } from 'node:dns';
 import { Resolver } from 'node:dns/promises';
 
 /**
- * One try, so that a lost question shows. Without `maxTimeout`, which Node.js 20 lacks, c-ares ends a try after 5 s,
+ * One try, so that a lost question shows. Without `maxTimeout`, c-ares ends a try after 5 s,
  * and a restart on a busy machine can take longer.
  */
 const patient = { tries: 1, timeout: 30_000, maxTimeout: 30_000 };

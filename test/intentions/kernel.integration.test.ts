@@ -127,7 +127,7 @@ test.serial('the kernel does with generated plans what their verdicts say', asyn
   const plansMin = Number(process.env.PLANS ?? 6);
   let refused = 0;
   const hasRefusedEnough = () => refused > 50;
-  for (const [played, plan] of fc.sample(plans, plansMin + 30).entries()) {
+  for (const [played, plan] of (await fc.sample(plans, { numRuns: plansMin + 30 })).entries()) {
     if (played >= plansMin && hasRefusedEnough()) break;
     await apply(plan);
     const verdicts = new Verdicts(plan, own);

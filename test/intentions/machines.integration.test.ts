@@ -137,7 +137,7 @@ test('no stranger reaches an instance of a generated machine that is reported as
   const site = await arrange(t);
   const { app, data, engine, standby, stranger, world } = site;
   const seen = new Set();
-  const sample = fc.sample(shapes, Number(process.env.MACHINES ?? 3));
+  const sample = await fc.sample(shapes, { numRuns: Number(process.env.MACHINES ?? 3) });
   // The last machine gets the kinds that this seed has left out.
   sample.at(-1)!.kinds.push(...otherKinds.filter((kind) => !sample.some(({ kinds }) => kinds.includes(kind))));
   for (const [at, shape] of sample.entries()) {

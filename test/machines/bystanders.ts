@@ -23,7 +23,7 @@ export async function lookups(guest: Guest, name: string): Promise<string[]> {
   const script = `echo glibc $(getent ahostsv4 ${name} | grep -c STREAM)
     echo musl $(./musl ${name} | sed -E 's/.*: //; s/^[0-9.]+$/1/')
     echo Go $(./go ${name})
-    echo c-ares $($(find /usr/lib/rollcall -name node -type f) -e 'dns.resolve4("${name}", (_, all) => console.log(all?.length ?? 0))')
+    echo c-ares $(LD_LIBRARY_PATH=/usr/lib/rollcall/lib $(find /usr/lib/rollcall -name node -type f) -e 'dns.resolve4("${name}", (_, all) => console.log(all?.length ?? 0))')
     ${java} ${name}`;
   return (await guest.shell(script)).split('\n');
 }

@@ -2,7 +2,7 @@
 
 import { copyFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { bootMachine, missingMachine } from '../harness/booted-machine.ts';
+import { bootMachine, missingMachine, packagedNode } from '../harness/booted-machine.ts';
 import { eventually } from '../harness/eventually.ts';
 import { execute, temporaryDirectory } from '../harness/rollcall.ts';
 import { testUnless } from '../harness/tools.ts';
@@ -46,7 +46,7 @@ testUnless(missingBuilder ?? (await missingMachine()))('the package works on a b
 
   copyFileSync(join(import.meta.dirname, 'restarts-under-load.js'), join(root, 'srv/restarts.mjs'));
   const restarts = 'rollcall-dns=10 rollcall-agent=3 rollcall-proxy=3';
-  const { asked, failed } = JSON.parse(await succeed(`/usr/lib/rollcall/bin/node /srv/restarts.mjs ${restarts}`));
+  const { asked, failed } = JSON.parse(await succeed(`${packagedNode} /srv/restarts.mjs ${restarts}`));
   t.log(asked);
   t.deepEqual(failed, [], 'no client notices a restart');
   // The port of a stopped service must not accept connections that nobody serves.
@@ -59,7 +59,7 @@ testUnless(missingBuilder ?? (await missingMachine()))('the package works on a b
   await succeed('cd /etc/rollcall && chmod 600 rollcall.env && rm rollcall-proxy.env');
   // A client that keeps a lease alive must not hold up the restart.
   await succeed('systemd-run --unit=holder rollcall lock held sleep 600');
-  const upgrade = JSON.parse(await succeed('/usr/lib/rollcall/bin/node /srv/restarts.mjs /srv/next.deb=1'));
+  const upgrade = JSON.parse(await succeed(`${packagedNode} /srv/restarts.mjs /srv/next.deb=1`));
   t.log(upgrade.asked);
   // With a single core node, the cluster is away for a moment, which a proxy can only report.
   const noticed = upgrade.failed.filter((failure: string) => failure !== 'proxy: status 503');
@@ -79,11 +79,11 @@ testUnless(missingBuilder ?? (await missingMachine()))('the package works on a b
   // saved.
   await succeed('echo ROLLCALL_PROXY_ROUTE=8088=api > /etc/rollcall/rollcall-proxy.env');
   const api = 'http.createServer((_, response) => response.end()).listen(8089, "127.0.0.1")';
-  await succeed(`systemd-run --unit=api /usr/lib/rollcall/bin/node -e '${api}'`);
+  await succeed(`systemd-run --unit=api ${packagedNode} -e '${api}'`);
   await succeed('printf "service: api\\nport: 8089\\naddress: 127.0.0.1\\n" > /etc/rollcall/services/api.yaml');
   await succeed('systemctl restart rollcall-proxy');
   const ask = `fetch("http://127.0.0.1:8088/").then(({ status }) => console.log(status))`;
-  const askRoute = async (): Promise<string> => (await run(`/usr/lib/rollcall/bin/node -e '${ask}'`)).stdout;
+  const askRoute = async (): Promise<string> => (await run(`${packagedNode} -e '${ask}'`)).stdout;
   await eventually('the route', async () => (await askRoute()) === '200\n');
   await succeed('systemctl stop rollcall-server && systemctl restart rollcall-dns rollcall-proxy');
   t.is(await askRoute(), '200\n');
@@ -100,7 +100,7 @@ testUnless(missingBuilder ?? (await missingMachine()))('the package works on a b
   const before = await created();
   await succeed('systemctl start rollcall-host');
   t.is((await run(`systemctl is-active ${roles}`)).stdout, `active\n${'inactive\n'.repeat(3)}`);
-  const ofHost = JSON.parse(await succeed('/usr/lib/rollcall/bin/node /srv/restarts.mjs rollcall-host=3'));
+  const ofHost = JSON.parse(await succeed(`${packagedNode} /srv/restarts.mjs rollcall-host=3`));
   t.deepEqual(ofHost.failed, [], 'no client notices a restart of the host');
   t.is(await created(), before);
   await tryVirtualAddresses(t, machine);

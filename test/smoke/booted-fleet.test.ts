@@ -7,7 +7,13 @@ import { parse, stringify } from 'yaml';
 import { isShownAs } from '../docs/console-session.ts';
 import { blocksByHeading } from '../docs/guide-blocks.ts';
 import { read, root } from '../docs/project-files.ts';
-import { type BootedMachine, bootDebian, installDebian, missingMachine } from '../harness/booted-machine.ts';
+import {
+  type BootedMachine,
+  bootDebian,
+  installDebian,
+  missingMachine,
+  packagedNode,
+} from '../harness/booted-machine.ts';
 import { eventually } from '../harness/eventually.ts';
 import { IsolatedMachine, missingIsolation } from '../harness/isolated-machine.ts';
 import { execute, temporaryDirectory } from '../harness/rollcall.ts';
@@ -22,7 +28,6 @@ const addressOf = (name: string): string => `10.0.9.1${name.at(-1)}`;
 const listOf = (some: readonly string[]) => ({
   hosts: Object.fromEntries(some.map((name) => [name, { ansible_host: addressOf(name) }])),
 });
-const node = '/usr/lib/rollcall/bin/node';
 const servers = `http.createServer((_, it) => it.end()).listen(7001); net.createServer((it) => it.on("error", () => {}).pipe(it)).listen(7002)`;
 
 /** The package, and the variables beyond those of the guide. */
@@ -94,7 +99,7 @@ test('one command installs a fleet, upgrades it under load, and replaces a core 
   for (const name of ['core-3', 'web-4']) {
     await on(
       name,
-      `systemd-run --unit=web ${node} -e '${servers}' && cd /etc/rollcall/services &&
+      `systemd-run --unit=web ${packagedNode} -e '${servers}' && cd /etc/rollcall/services &&
       printf 'service: web\\nport: 7001\\n' > web.yaml && printf 'service: echo\\nport: 7002\\n' > echo.yaml`,
     );
   }
@@ -103,7 +108,7 @@ test('one command installs a fleet, upgrades it under load, and replaces a core 
   for (const name of ['core-1', 'web-5']) {
     await on(name, 'rollcall service wait web && rollcall service wait echo');
     copyFileSync(join(import.meta.dirname, 'fleet-requests.js'), join(machines[name]!.root, 'srv/requests.mjs'));
-    await on(name, `systemd-run --unit=load -p StandardOutput=file:/srv/load.json ${node} /srv/requests.mjs`);
+    await on(name, `systemd-run --unit=load -p StandardOutput=file:/srv/load.json ${packagedNode} /srv/requests.mjs`);
     loads.push(() => on(name, 'systemctl stop load && cat /srv/load.json'));
   }
 
@@ -148,6 +153,6 @@ test('one command installs a fleet, upgrades it under load, and replaces a core 
   t.is(await on('core-1', 'rollcall get kept --print-value-only'), 'yes\n');
 
   await machines['web-5']!.reboot();
-  const ask = `${node} -e 'fetch("http://web.virtual.rollcall.internal/").then((it) => console.log(it.status))'`;
+  const ask = `${packagedNode} -e 'fetch("http://web.virtual.rollcall.internal/").then((it) => console.log(it.status))'`;
   await eventually('the name after a reboot', async () => (await machines['web-5']!.run(ask)).stdout === '200\n');
 });

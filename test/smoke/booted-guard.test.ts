@@ -3,7 +3,7 @@
 
 import { copyFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { bootMachine, missingMachine } from '../harness/booted-machine.ts';
+import { bootMachine, missingMachine, packagedNode } from '../harness/booted-machine.ts';
 import { eventually } from '../harness/eventually.ts';
 import { missingIsolation } from '../harness/isolated-machine.ts';
 import { temporaryDirectory } from '../harness/rollcall.ts';
@@ -26,7 +26,7 @@ const files = {
     'service: db\nports: [{ name: sql, port: 7001, default: true }, { name: slow, port: 7002 }]\n',
   // Unlike PostgreSQL, this server does not wait for the network, and it still listens late in a shutdown.
   'etc/systemd/system/slow.service': `[Service]
-    ExecStart=/usr/lib/rollcall/bin/node -e "net.createServer((socket) => socket.destroy()).listen(7002)"
+    ExecStart=${packagedNode} -e "net.createServer((socket) => socket.destroy()).listen(7002)"
     ExecStop=sleep 8
     [Install]
     WantedBy=multi-user.target\n`,

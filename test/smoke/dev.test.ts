@@ -1,6 +1,5 @@
-// A newcomer's first steps with the built product, on the Node version that runs this file (CI also
-// runs it on Node 24): `rollcall dev` starts, accepts a registration, answers over DNS and through
-// the proxy, and finds its data again after a restart.
+// A newcomer's first steps with the built product: `rollcall dev` starts, accepts a registration, answers over
+// DNS and through the proxy, and finds its data again after a restart.
 
 import test from 'ava';
 import { dnsClient } from '../harness/dns-client.ts';

@@ -38,7 +38,7 @@ async function needsOnlyGlibc(t: ExecutionContext, unpacked: string): Promise<vo
   const store = addons.filter((path) => path.includes('rollcall-store'));
   t.deepEqual([addons.length, store.length], [2, 1]);
   const filesAt = (paths: readonly string[]): Buffer[] => paths.map((path) => readFileSync(join(home, path)));
-  const library = filesAt(['lib/libstdc++.so.6']);
+  const library = filesAt(['lib/libstdc++.so.6', 'lib/libatomic.so.1']);
   const users = filesAt(['bin/node', ...addons]);
   t.is(newestVersion('GLIBC_2', [...users, ...library]), admittedGlibc());
   t.true(newestVersion('GLIBCXX_3.4', users) <= newestVersion('GLIBCXX_3.4', library));
@@ -49,8 +49,9 @@ async function needsOnlyGlibc(t: ExecutionContext, unpacked: string): Promise<vo
   const [client, peer] = await freePorts(2);
   const server = spawnProgram(t, [program, ...serverArgs(temporaryDirectory(t), { client: client!, peer: peer! })]);
   await server.readyUrl();
-  const loaded = new Set(readFileSync(`/proc/${server.child.pid}/maps`, 'utf8').match(/\/\S*libstdc\S*/g));
-  t.deepEqual([...loaded], [realpathSync(join(home, 'lib/libstdc++.so.6'))]);
+  const loaded = new Set(readFileSync(`/proc/${server.child.pid}/maps`, 'utf8').match(/\/\S*lib(stdc|atomic)\S*/g));
+  const own = ['libatomic.so.1', 'libstdc++.so.6'].map((name) => realpathSync(join(home, 'lib', name)));
+  t.deepEqual([...loaded].sort(), own);
   const child = ['lock', `--endpoints=http://127.0.0.1:${client}`, 'a', '--', 'sh', '-c', 'echo "[$LD_LIBRARY_PATH]"'];
   t.is(await run(program, child, { LD_LIBRARY_PATH: '' }), '[]\n');
   t.is(await run(program, child, { LD_LIBRARY_PATH: '/opt/lib' }), '[/opt/lib]\n');

@@ -29,14 +29,14 @@ test('what could pass for another name gets a code', (t) => {
   for (const [name, look] of looks) t.is(lookText(Buffer.from(name)), look);
 });
 
-test('the bytes of a name can be read back from its look', (t) => {
+test('the bytes of a name can be read back from its look', async (t) => {
   const bytesOf = ([whole, byte, code]: string[]): Buffer => {
     if (byte !== undefined) return Buffer.from(byte, 'hex');
     return Buffer.from(
       code ? String.fromCodePoint(Number.parseInt(code, 16)) : ({ '␣': ' ', '\\\\': '\\' }[whole] ?? whole),
     );
   };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.uint8Array(), fc.string(), fc.string({ unit: 'grapheme' })), (name) => {
       const tokens = lookText(Buffer.from(name)).matchAll(/\\x(..)|\\u\{(\w+)\}|\\\\|./gu);
       t.deepEqual(Buffer.concat([...tokens].map(bytesOf)), Buffer.from(name));
@@ -55,9 +55,9 @@ test('changes far apart in one line of 385 KiB are shown in a few hundred charac
   for (const { pieces } of lines) t.true(pieces.map((piece) => piece.text).join('').length < 300);
 });
 
-test('the marked lines still are both values', (t) => {
+test('the marked lines still are both values', async (t) => {
   const texts = fc.string({ unit: fc.constantFrom('a', 'b', ' ', '\n', '\r', '😀'), maxLength: 40, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(texts, texts, (before, after) => {
       const lines = markedLines(lineDiff(before, after));
       const without = (side: string): string =>

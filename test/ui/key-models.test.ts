@@ -8,9 +8,9 @@ import { lineMerge } from '../../ui/model/line-merge.ts';
 import { guessFormat, syntaxProblem } from '../../ui/model/value-check.ts';
 import fc from '../harness/fast-check.ts';
 
-test('any bytes come back from a draft as they were, also after it was stored as JSON', (t) => {
+test('any bytes come back from a draft as they were, also after it was stored as JSON', async (t) => {
   const texts = fc.string({ unit: 'binary' }).map((text) => new TextEncoder().encode(`\ufeff${text}\r\n`));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.uint8Array(), texts), (bytes) => {
       t.deepEqual([...bytesOf(JSON.parse(JSON.stringify(contentOf(bytes))))], [...bytes]);
     }),
@@ -52,14 +52,14 @@ test('changes of different lines are merged, and changes that collide are not', 
   t.is(merge('a b c x', 'a b c y'), undefined);
 });
 
-test('a merge has every line that either side has added, and none that either has removed', (t) => {
+test('a merge has every line that either side has added, and none that either has removed', async (t) => {
   const common = ['0', '1', '2', '3', '4', '5'];
   const edits = fc.array(fc.constantFrom('keep', 'keep', 'keep', 'drop', 'add'), { minLength: 6, maxLength: 6 });
   const apply = (how: readonly string[], mark: string): string[] => [
     'top',
     ...common.flatMap((line, at) => (how[at] === 'drop' ? [] : how[at] === 'add' ? [line, mark + line] : [line])),
   ];
-  fc.assert(
+  await fc.assert(
     fc.property(edits, edits, (a, b) => {
       const [mine, theirs] = [apply(a, 'a'), apply(b, 'b')];
       const merged = lineMerge(['top', ...common].join('\n'), [mine.join('\n'), theirs.join('\n')]);

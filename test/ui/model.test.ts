@@ -21,23 +21,23 @@ test('rows keep their places while the list is held; new ones come last', (t) =>
   t.deepEqual(steadyOrder(['a', 'b', 'gone'], ['c', 'b', 'a'], true), ['a', 'b', 'gone', 'c']);
 });
 
-test('JSON gets one entry a line and keeps its numbers', (t) => {
+test('JSON gets one entry a line and keeps its numbers', async (t) => {
   const text = '{"id":7587848390987654321,"a":[1,{}],"b":{"c":"x, {\\"y\\"}"}, "d":[]}';
   const laid = jsonLayout(text)!;
   t.true(laid.includes('\n  "id": 7587848390987654321,\n'));
   t.deepEqual(JSON.parse(laid), JSON.parse(text));
   t.is(jsonLayout('10.0.0.1:80'), undefined);
   t.is(jsonLayout('{"a":'), undefined);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.object(), (value) =>
       t.deepEqual(JSON.parse(jsonLayout(JSON.stringify(value))!), JSON.parse(JSON.stringify(value))),
     ),
   );
 });
 
-test('a difference leads from one version to the other', (t) => {
+test('a difference leads from one version to the other', async (t) => {
   const text = fc.array(fc.constantFrom('a', 'b', 'c', ''), { maxLength: 12 }).map((all) => all.join('\n'));
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, (before, after) => {
       const diff = lineDiff(before, after);
       const without = (kind: string): string =>

@@ -57,8 +57,8 @@ export class HttpSide {
     this.#handle = inTurns((request, response) => handler.handle(request, response), clock);
     this.#clock = clock;
     this.#log = log;
-    const options: ServerOptions & { shouldUpgradeCallback(request: IncomingMessage): boolean } = {
-      // Since Node.js 22.21 and 24.9. Earlier releases ignore it: see `#ignoreUpgrade`.
+    const options: ServerOptions = {
+      // curl and Java's client offer HTTP/2 with `Upgrade: h2c`, which a server may ignore (RFC 9110 section 7.8).
       shouldUpgradeCallback: isWebSocket,
       keepAliveTimeout: 0,
       requestTimeout: 0,
@@ -149,38 +149,11 @@ export class HttpSide {
   }
 
   #upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
-    if (!isWebSocket(request)) {
-      this.#ignoreUpgrade(request, socket, head);
-      return;
-    }
-    this.#upgraded(socket);
-    this.#handler.upgrade(request, socket, head);
-  }
-
-  #upgraded(socket: Duplex): void {
     const connection = this.#connections.get(socket);
     if (connection !== undefined) connection.upgraded = true;
     // ws adds its own listener after the handshake; a reset before that must also be handled.
     socket.on('error', () => socket.destroy());
-  }
-
-  /**
-   * A Node.js without `shouldUpgradeCallback` passes every upgrade to the listener, such as
-   * `Upgrade: h2c`, with which curl and Java's client offer HTTP/2. A server may ignore an upgrade
-   * (RFC 9110 section 7.8), so this replays the request without it. Those releases leave the body in
-   * `head` and in the socket.
-   */
-  #ignoreUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
-    let text = `${request.method} ${request.url} HTTP/${request.httpVersion}\r\n`;
-    for (let i = 0; i + 1 < request.rawHeaders.length; i += 2) {
-      const name = request.rawHeaders[i]!;
-      if (/^(upgrade|connection|http2-settings)$/i.test(name)) continue;
-      text += `${name}: ${request.rawHeaders[i + 1]}\r\n`;
-    }
-    if (head.length > 0) socket.unshift(head);
-    socket.unshift(Buffer.from(`${text}\r\n`, 'latin1'));
-    this.#server.emit('connection', socket);
-    socket.resume();
+    this.#handler.upgrade(request, socket, head);
   }
 
   #malformed(error: NodeJS.ErrnoException, socket: Duplex): void {

@@ -68,7 +68,7 @@ class WorkerLogDisk implements LogDisk {
       });
     });
     worker.removeAllListeners('error');
-    worker.on('error', (error) => {
+    worker.on('error', (error: Error) => {
       this.#fail(new Error(`the thread that writes ${this.path} failed: ${error.message}`, { cause: error }));
     });
     worker.on('message', (reply: LogWorkerReply) => this.#onReply(reply));

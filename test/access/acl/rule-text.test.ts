@@ -47,7 +47,7 @@ test('a rule that cannot be read is refused with its line', (t) => {
   }
 });
 
-test('any text gives rules or a problem', (t) => {
+test('any text gives rules or a problem', async (t) => {
   const part = fc.constantFrom(...'key acl policy "read" "a" { } [ ] = : , " /* <<E \\ ${'.split(' '), '\n');
   const property = fc.property(fc.array(part, { maxLength: 12 }), (parts) => {
     try {
@@ -56,5 +56,5 @@ test('any text gives rules or a problem', (t) => {
       return error instanceof FileProblem && error.line !== undefined;
     }
   });
-  t.notThrows(() => fc.assert(property, { seed: 1, numRuns: 2000 }));
+  await t.notThrowsAsync(fc.assert(property, { seed: 1, numRuns: 2000 }));
 });

@@ -27,7 +27,7 @@ const definitions = fc.record({
   note: word,
 });
 
-test('a service of Consul is the same in JSON, converted JSON, YAML and HCL', (t) => {
+test('a service of Consul is the same in JSON, converted JSON, YAML and HCL', async (t) => {
   const property = fc.property(definitions, ({ name, port, tags, note }) => {
     const check = { http: 'http://localhost/', interval: '5s', header: { A: [note] } };
     const service = { name, port, tags, meta: { note }, check };
@@ -47,10 +47,10 @@ test('a service of Consul is the same in JSON, converted JSON, YAML and HCL', (t
     };
     for (const [file, text] of Object.entries(spellings)) t.deepEqual(parse(file, text), expected, file);
   });
-  fc.assert(property, { seed: 26, numRuns: 25 });
+  await fc.assert(property, { seed: 26, numRuns: 25 });
 });
 
-test('a service of ours is the same in JSON and in every style of YAML', (t) => {
+test('a service of ours is the same in JSON and in every style of YAML', async (t) => {
   const property = fc.property(definitions, ({ name, port, tags, note }) => {
     const rest = { port, tags, meta: { note } };
     const service = { service: name, ...rest, drop_expired: true };
@@ -64,7 +64,7 @@ test('a service of ours is the same in JSON and in every style of YAML', (t) => 
       t.deepEqual(parse('a.yaml', text), expected, text);
     }
   });
-  fc.assert(property, { seed: 26, numRuns: 25 });
+  await fc.assert(property, { seed: 26, numRuns: 25 });
 });
 
 test('each document of a file counts, and an alias may be used often', (t) => {

@@ -66,7 +66,7 @@ test('a file service that stayed critical hides the others until the files are r
   t.is(portAfter('container', 'expire', 'container'), undefined);
 });
 
-test('the effects keep the disk and the running service equal to the row', (t) => {
+test('the effects keep the disk and the running service equal to the row', async (t) => {
   const names = fc.constantFrom(...(Object.keys(events) as Name[]).filter((name) => name !== 'recover'));
   const property = fc.property(fc.array(names, { maxLength: 20 }), (history) => {
     let row: Row = { id: 'web-1' };
@@ -91,5 +91,5 @@ test('the effects keep the disk and the running service equal to the row', (t) =
     }
     t.true(isEmpty(row), 'nothing is left of a service that every source has removed');
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });

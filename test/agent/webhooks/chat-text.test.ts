@@ -23,7 +23,7 @@ test('a line says what has happened to which instance, and why', (t) => {
   t.is(chatText([failure()]), '`web/web-1` on `host-a`: passing → critical: `http: 500`');
 });
 
-test('what others have written stays within its code span, and has no mention', (t) => {
+test('what others have written stays within its code span, and has no mention', async (t) => {
   const parts = [
     '`',
     '```',
@@ -41,7 +41,7 @@ test('what others have written stays within its code span, and has no mention', 
     'x',
   ];
   const text = fc.array(fc.constantFrom(...parts), { minLength: 1 }).map((all) => all.join(''));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.record({ service: text, name: text, node: text, cause: text }), (texts) =>
       /^`[^`<>&@\n]+` on `[^`<>&@\n]+`: passing → critical: `[^`<>&@\n]+`$/.test(chatText([failure(texts)])),
     ),

@@ -19,10 +19,7 @@ export const xds: Suite = {
   limitMs: 300_000,
   tables: xdsTables,
   tools: ['haproxy'],
-  missing: () =>
-    missingOf('haproxy') ??
-    missingGrpcClient('go') ??
-    ('WebSocket' in globalThis ? undefined : 'the live heap needs Node.js 22'),
+  missing: () => missingOf('haproxy') ?? missingGrpcClient('go'),
   prepare: () => commandOf('go'),
   async run(run: Run): Promise<void> {
     for (const measure of [measureCalls, measureSplit, measureMemory]) {

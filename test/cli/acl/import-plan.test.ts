@@ -41,7 +41,7 @@ function runImport(table: AclTable, source: Partial<ConsulAcls>, afterBatch = ()
   return { batches, problems };
 }
 
-test('after each batch, a token has its old rights, its new ones, or none', (t) => {
+test('after each batch, a token has its old rights, its new ones, or none', async (t) => {
   const some = fc.subarray([0, 1, 2]);
   const rule = fc.tuple(fc.constantFrom('', 'a', 'b'), fc.constantFrom('write', 'deny'));
   const site = fc.record({
@@ -76,7 +76,7 @@ test('after each batch, a token has its old rights, its new ones, or none', (t) 
     t.deepEqual(rightsIn(table), next);
     t.deepEqual(runImport(table, after!), { batches: [], problems: [] });
   });
-  fc.assert(property, { numRuns: 60 });
+  await fc.assert(property, { numRuns: 60 });
 });
 
 test('batches are limited in number and in size', (t) => {

@@ -11,7 +11,7 @@ import { boltFile, modelArbitrary, readBolt } from './bolt-file.ts';
 
 test('everything that is written can be read back, by bucket and in order', async (t) => {
   await fc.assert(
-    fc.asyncProperty(modelArbitrary, async (model) => {
+    fc.property(modelArbitrary, async (model) => {
       const file = await boltFile(model);
       if (file.size % writtenPageSize !== 0) throw new Error(`${file.size} bytes`);
       t.deepEqual(await readBolt(file), model);
@@ -192,7 +192,7 @@ test('no change of bytes makes the reader crash, hang or run out of memory', asy
   let read = 0;
   let damaged = 0;
   await fc.assert(
-    fc.asyncProperty(fc.oneof(changes, structure), async (writes) => {
+    fc.property(fc.oneof(changes, structure), async (writes) => {
       const bytes = Buffer.from(file.bytes);
       for (const [at, byte] of writes) bytes[at] = byte;
       try {
@@ -211,7 +211,7 @@ test('no change of bytes makes the reader crash, hang or run out of memory', asy
 
 test('random bytes are not a bbolt file', async (t) => {
   await fc.assert(
-    fc.asyncProperty(fc.uint8Array({ maxLength: 20_000 }), async (bytes) => {
+    fc.property(fc.uint8Array({ maxLength: 20_000 }), async (bytes) => {
       await t.throwsAsync(readBolt(MemorySpool.of(Buffer.from(bytes))), { instanceOf: BoltDamaged });
     }),
     { numRuns: 100 },

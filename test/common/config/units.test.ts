@@ -27,9 +27,9 @@ test('sizes take binary and decimal units', (t) => {
   for (const bad of ['', 'MiB', '1Mi', '0.3', '1e400']) t.is(parseSize(bad), undefined, bad);
 });
 
-test('what is formatted reads back the same', (t) => {
-  fc.assert(fc.property(fc.integer({ min: 0, max: 10 ** 12 }), (ms) => parseDuration(formatDuration(ms)) === ms));
-  fc.assert(fc.property(fc.integer({ min: 0, max: 2 ** 50 }), (bytes) => parseSize(formatSize(bytes)) === bytes));
+test('what is formatted reads back the same', async (t) => {
+  await fc.assert(fc.property(fc.integer({ min: 0, max: 10 ** 12 }), (ms) => parseDuration(formatDuration(ms)) === ms));
+  await fc.assert(fc.property(fc.integer({ min: 0, max: 2 ** 50 }), (bytes) => parseSize(formatSize(bytes)) === bytes));
   t.is(formatDuration(90_000), '1m30s');
   t.is(formatSize(1_572_864), '1536KiB');
 });

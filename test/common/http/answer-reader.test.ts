@@ -18,7 +18,7 @@ const responses: readonly (readonly [string, string, 'at close'?])[] = [
   [`${ok}\r\n${'x'.repeat(20)}`, `200 OK ${'x'.repeat(10)}`, 'at close'],
 ];
 
-test('responses that curl accepts are read, however they arrive in parts', (t) => {
+test('responses that curl accepts are read, however they arrive in parts', async (t) => {
   const property = fc.property(fc.constantFrom(...responses), fc.integer({ min: 1, max: 60 }), (response, step) => {
     const [text, expected, end] = response;
     const bytes = Buffer.from(text, 'latin1');
@@ -29,7 +29,7 @@ test('responses that curl accepts are read, however they arrive in parts', (t) =
     const { code, reason, body } = reader.answer!;
     t.is(`${code} ${reason} ${body}`, expected);
   });
-  fc.assert(property, { seed: 1, numRuns: 200 });
+  await fc.assert(property, { seed: 1, numRuns: 200 });
 });
 
 test('another protocol is refused at once, and a head without an end at its limit', (t) => {

@@ -3,7 +3,7 @@ import test from 'ava';
 import { Fifo } from '../../../common/runtime/fifo.ts';
 import fc from '../../harness/fast-check.ts';
 
-test('items come out in the order in which they went in', (t) => {
+test('items come out in the order in which they went in', async (t) => {
   const step = fc.oneof(fc.array(fc.nat(), { maxLength: 5 }), fc.constant('take' as const));
   const property = fc.property(fc.array(step), (steps) => {
     const queue = new Fifo<number>();
@@ -17,7 +17,7 @@ test('items come out in the order in which they went in', (t) => {
       assert.equal(queue.length, plain.length);
     }
   });
-  t.notThrows(() => fc.assert(property));
+  await t.notThrowsAsync(fc.assert(property));
 });
 
 test('half a million items go through at once', (t) => {

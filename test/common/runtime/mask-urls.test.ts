@@ -18,12 +18,12 @@ test('a text keeps everything but the secrets of its URLs', (t) => {
   t.is(maskUrls('Get "/health?key=k": EOF (ann@example.org)'), 'Get "/health?key=***": EOF (ann@example.org)');
 });
 
-test('no secret survives, and masking again changes nothing', (t) => {
+test('no secret survives, and masking again changes nothing', async (t) => {
   const secret = fc.string({ maxLength: 12 }).map((text) => `S3CRET${encodeURIComponent(text)}S3CRET`);
   const property = fc.property(secret, secret, fc.constantFrom('', 'url=', '("'), (password, value, before) => {
     const masked = maskUrls(`failed: ${before}https://ann:${password}@host/path?a=${value}&${value}, twice`);
     t.false(masked.includes('S3CRET'), masked);
     t.is(maskUrls(masked), masked);
   });
-  fc.assert(property, { seed: 1, numRuns: 200 });
+  await fc.assert(property, { seed: 1, numRuns: 200 });
 });

@@ -30,13 +30,13 @@ for (const [name, keys] of [
   ['number', numbers],
   ['bigint', bigints],
 ] as const) {
-  test(`with ${name} keys it holds what a Map holds`, (t) => {
+  test(`with ${name} keys it holds what a Map holds`, async (t) => {
     const step = fc.record({
       action: fc.constantFrom('set', 'set', 'delete', 'clear'),
       key: keys as fc.Arbitrary<number>,
     });
     const steps = fc.array(step, { maxLength: 400, size: 'max' });
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (taken) => {
         const map = new TransientMap<number, number>();
         const model = new Map<number, number>();

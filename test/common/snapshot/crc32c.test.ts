@@ -9,8 +9,8 @@ test('the examples of RFC 3720 B.4 give the expected checksums', (t) => {
   t.is(crc32c(Uint8Array.from({ length: 32 }, (_, i) => 31 - i)), 0x113fdb5c);
 });
 
-test('bytes in pieces have the same checksum as the whole, wherever they are split', (t) => {
-  fc.assert(
+test('bytes in pieces have the same checksum as the whole, wherever they are split', async (t) => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(100), (bytes, at) => {
       t.is(crc32c(bytes.subarray(at), crc32c(bytes.subarray(0, at))), crc32c(bytes));
     }),

@@ -298,7 +298,7 @@ const names = [
 ];
 const types = ['A', 'AAAA', 'SRV', 'TXT', 'PTR', 'SOA', 'NS', 'CNAME', 'ANY'];
 
-test('every answer decodes, fits its size, and reads the same with dns2', (t) => {
+test('every answer decodes, fits its size, and reads the same with dns2', async (t) => {
   const zone = new TestZone({ registry });
   const property = fc.property(
     fc.constantFrom(...names),
@@ -322,7 +322,7 @@ test('every answer decodes, fits its size, and reads the same with dns2', (t) =>
       return counts.every((count, index) => count === own[index]) && other.answers.every(({ ttl }) => ttl === 5);
     },
   );
-  t.notThrows(() => fc.assert(property, { numRuns: 1500, seed: 5 }));
+  await t.notThrowsAsync(fc.assert(property, { numRuns: 1500, seed: 5 }));
 });
 
 test('mutated queries always get a decodable response or none', (t) => {

@@ -23,7 +23,7 @@ const instance = fc.record({
 });
 const instances = fc.uniqueArray(instance, { selector: ({ id }) => id, minLength: 1, maxLength: 30 });
 
-test('a query that dns2 has written gets an answer in which dns2 finds what was registered', (t) => {
+test('a query that dns2 has written gets an answer in which dns2 finds what was registered', async (t) => {
   const property = fc.property(label, instances, fc.nat(65_535), (service, all, id) => {
     const entries = all.map(({ id: name, ...value }) => [`/rollcall/services/${service}/${name}`, value]);
     const zone = new TestZone({ registry: Object.fromEntries(entries) });
@@ -40,7 +40,7 @@ test('a query that dns2 has written gets an answer in which dns2 finds what was 
       all.map((each) => text(each, each.address)).sort(),
     );
   });
-  fc.assert(property, { numRuns: 200, seed: 7 });
+  await fc.assert(property, { numRuns: 200, seed: 7 });
 });
 
 test('a name points into the question only at the start of a label', (t) => {

@@ -143,14 +143,14 @@ test('what is repeated depends on the work and on how its instance has failed', 
   }
 });
 
-test('whatever happens, work is delivered twice at most, ends once, and leaves nothing open', (t) => {
+test('whatever happens, work is delivered twice at most, ends once, and leaves nothing open', async (t) => {
   const kinds = ['connect', 'broken', 'timeout', 'stale', 'declined', 'wait', 'answer'] as const;
   const steps = fc.array(fc.record({ kind: fc.constantFrom(...kinds), which: fc.nat(1) }), {
     maxLength: 30,
     size: 'max',
   });
   const repeats = fc.constantFrom<Repeat>('safe', 'idempotent', 'unprocessed');
-  fc.assert(
+  await fc.assert(
     fc.property(steps, repeats, fc.constantFrom(0, 200), (steps, repeat, hedgeMs) => {
       const registry = registryOf(Object.fromEntries([...'abcdef'].map((id) => [`web/${id}`, {}])));
       const { attempts, opened, cancelled, lines } = start(registry, repeat, { hedgeMs, responseMs: 2_000 }, false);

@@ -20,9 +20,9 @@ function serve(registry: Registry, count: number, faultOf: (id: string) => Fault
   });
 }
 
-test('weights are shares, however many requests are open and however long each takes', (t) => {
+test('weights are shares, however many requests are open and however long each takes', async (t) => {
   const weights = fc.array(fc.integer({ min: 1, max: 100 }), { minLength: 2, maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(weights, fc.integer({ min: 1, max: 64 }), fc.integer(), (weights, concurrency, seed) => {
       const registry = new Registry(seed);
       const instances = Object.fromEntries(weights.map((weight, id) => [`web/${id}`, { weight, tags: [`t${id}`] }]));
@@ -247,9 +247,9 @@ test('memory follows the registry, however often instances and services change',
   t.is(web.total, 1_000);
 });
 
-test('whatever happens, an instance is found while one passes, and the counts add up', (t) => {
+test('whatever happens, an instance is found while one passes, and the counts add up', async (t) => {
   const step = fc.record({ kind: fc.constantFrom('open', 'close', 'fail', 'wait', 'change'), which: fc.nat(50) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), fc.integer(), (steps, seed) => {
       const registry = new Registry(seed);
       const ids = ['a', 'b', 'c', 'd'];

@@ -13,14 +13,14 @@ test('the worked example: a long query causes four probes', (t) => {
   t.deepEqual(seconds, [1, 11, 110, 1100]);
 });
 
-test('whatever clients do, a running server gets at most 4 probes in ten minutes, and 20 in a row', (t) => {
+test('whatever clients do, a running server gets at most 4 probes in ten minutes, and 20 in a row', async (t) => {
   const step = fc.record({
     afterMs: fc.constantFrom(1_000, 15_000, 200_000, 4_000_000),
     waitedMs: fc.constantFrom(1_100, 12_000, 130_000, 1_500_000, 90_000_000),
     isFirst: fc.boolean(),
     isNewClient: fc.nat(30).map((it) => it === 0),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 400, size: 'max' }), (steps) => {
       const ration = new ProbeRation();
       const probesAtMs: number[] = [];

@@ -41,7 +41,7 @@ const chunked =
   'HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nX: 1\r\n\r\n' +
   '5\r\nhello\r\nA;ext=1\r\n, the rest\r\n0\r\nDigest: abc\r\n\r\n';
 
-test('a response is the same however its bytes are split', (t) => {
+test('a response is the same however its bytes are split', async (t) => {
   const whole = read(chunked);
   t.is(whole.body, 'hello, the rest');
   t.deepEqual(whole.trailers, ['Digest', 'abc']);
@@ -50,7 +50,7 @@ test('a response is the same however its bytes are split', (t) => {
     [[100], [200, 'X', '1']],
   );
   t.true(whole.isOver);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.nat(chunked.length), { maxLength: 12 }), (cuts) => {
       t.deepEqual(read(chunked, { cuts }), whole);
     }),

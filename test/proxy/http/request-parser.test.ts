@@ -53,7 +53,7 @@ function bytesOf({ method, url, fields, offer, pieces, trailers }) {
   return `${head}Transfer-Encoding: chunked\r\n\r\n${chunks.join('')}0\r\n${linesOf(trailers).join('')}\r\n`;
 }
 
-test('each request keeps its own fields and body, with or without Upgrade, wherever packets end', (t) => {
+test('each request keeps its own fields and body, with or without Upgrade, wherever packets end', async (t) => {
   const property = fc.property(
     fc.array(message, { minLength: 1 }),
     fc.array(fc.nat(), { size: 'large' }),
@@ -68,7 +68,7 @@ test('each request keeps its own fields and body, with or without Upgrade, where
       t.deepEqual(read(sent.map(bytesOf).join(''), cuts), expected);
     },
   );
-  fc.assert(property, { seed: 35, numRuns: 300 });
+  await fc.assert(property, { seed: 35, numRuns: 300 });
 });
 
 test('thousands of requests in one packet are read in order', (t) => {

@@ -11,7 +11,7 @@ import {
 } from '../../../registry/records/journal/journal-entry.ts';
 import fc from '../../harness/fast-check.ts';
 
-test('every entry survives storing', (t) => {
+test('every entry survives storing', async (t) => {
   const usual = fc.record({ status: fc.constantFrom(...instanceStatuses), isServing: fc.boolean() });
   const maintained = fc.constant({ status: 'critical', isServing: false, isMaintenance: true } as const);
   const state = fc.option(fc.oneof(usual, maintained), { nil: undefined });
@@ -28,7 +28,7 @@ test('every entry survives storing', (t) => {
     actor: fc.string(),
     revision: fc.nat(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(entry, { maxLength: 5 }), fc.nat(), (fields, through) => {
       const entries: JournalEntry[] = fields.map((each) =>
         journalEntry({ ...each, slot: namesInstance(each.kind) ? `slot of ${each.name}` : '' }),

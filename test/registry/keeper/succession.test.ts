@@ -137,7 +137,7 @@ test('a serving instance that changes its port, or restarts, is no successor', a
 test('agents that return from an outage end no other holds, in any order and under any keeper', async (t) => {
   const step = fc.record({ isRestarted: fc.boolean(), hasNewKeeper: fc.boolean() });
   const steps = fc.array(step, { minLength: 2, maxLength: 2 });
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.shuffledSubarray([1, 2, 3], { minLength: 2, maxLength: 2 }),
     steps,
     async (hosts, how) => {

@@ -157,7 +157,7 @@ test('a damaged credential grants nothing, and a damaged host keeps its name', (
   t.throws(() => intentionRecords.parse('{"mode":"enforce","callers":"all"}'), { name: 'UnreadableRecord' });
 });
 
-test('no value makes a reader throw, and a kind that is empty when unreadable always has a record', (t) => {
+test('no value makes a reader throw, and a kind that is empty when unreadable always has a record', async (t) => {
   const names = [
     'name',
     'node',
@@ -177,7 +177,7 @@ test('no value makes a reader throw, and a kind that is empty when unreadable al
     fc.dictionary(fc.constantFrom(...names), fc.jsonValue()).map(JSON.stringify),
     fc.string(),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(values, (value) => {
       for (const kind of recordKinds) {
         const parsed = kind.read(Buffer.from(value), 'a/b');

@@ -37,8 +37,8 @@ function registryOf({ instances, percents }: typeof sites extends fc.Arbitrary<i
   return registry;
 }
 
-test('the list for direct clients has the shares with which the proxy chooses', (t) => {
-  fc.assert(
+test('the list for direct clients has the shares with which the proxy chooses', async (t) => {
+  await fc.assert(
     fc.property(sites, (site) => {
       const registry = registryOf(site);
       const best = allotted(registry).filter(({ priority }) => priority === 0);
@@ -51,8 +51,8 @@ test('the list for direct clients has the shares with which the proxy chooses', 
   );
 });
 
-test('endpoints have each address once, priorities without gaps, and the whole weight at the best one', (t) => {
-  fc.assert(
+test('endpoints have each address once, priorities without gaps, and the whole weight at the best one', async (t) => {
+  await fc.assert(
     fc.property(sites, (site) => {
       const bytes = endpointsOf('web', allotted(registryOf(site)), { addressesOf: ({ address }) => [address] });
       const { endpoints } = decode(ClusterLoadAssignment, bytes);

@@ -2,12 +2,12 @@ import test from 'ava';
 import { auditLine, nameBytesMax } from '../../../server/audit/audit-log.ts';
 import fc from '../../harness/fast-check.ts';
 
-test('a line is JSON and printable ASCII, whatever bytes a client chose as a key', (t) => {
+test('a line is JSON and printable ASCII, whatever bytes a client chose as a key', async (t) => {
   const anyKey = fc.oneof(
     fc.uint8Array(),
     fc.string({ unit: 'binary' }).map((text) => Buffer.from(text)),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(anyKey, (key) => {
       const line = auditLine({ key: Buffer.from(key) });
       t.regex(line, /^[ -~]*$/);

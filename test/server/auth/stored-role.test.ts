@@ -9,7 +9,7 @@ const bytes = fc
   .map((text) => Buffer.from(text, 'latin1'));
 const permission = fc.record({ key: bytes, rangeEnd: bytes, permType: fc.nat(3) }).map((it) => Permission.create(it));
 
-test('a role has the permissions, the order and the size that members of every release give its record', (t) => {
+test('a role has the permissions, the order and the size that members of every release give its record', async (t) => {
   const property = fc.property(fc.array(permission), fc.array(fc.tuple(fc.boolean(), permission)), (first, changes) => {
     const record = Role.create({ name: Buffer.from('role'), keyPermission: first });
     let role = storedRole(record);
@@ -23,5 +23,5 @@ test('a role has the permissions, the order and the size that members of every r
       assert.equal(role.bytes, Role.size(record));
     }
   });
-  t.notThrows(() => fc.assert(property, { numRuns: 300 }));
+  await t.notThrowsAsync(fc.assert(property, { numRuns: 300 }));
 });

@@ -3,7 +3,7 @@ import test from 'ava';
 import { ExpiryQueue } from '../../../server/lease/expiry-queue.ts';
 import fc from '../../harness/fast-check.ts';
 
-test('expiries come out in the order of their times, whatever the order they went in', (t) => {
+test('expiries come out in the order of their times, whatever the order they went in', async (t) => {
   const step = fc.option(fc.integer({ min: 0, max: 20 }));
   const property = fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
     const queue = new ExpiryQueue<{ atMs: number }>();
@@ -20,7 +20,7 @@ test('expiries come out in the order of their times, whatever the order they wen
       assert.equal(queue.size, plain.length);
     }
   });
-  t.notThrows(() => fc.assert(property, { numRuns: 500 }));
+  await t.notThrowsAsync(fc.assert(property, { numRuns: 500 }));
 });
 
 test('it can be emptied', (t) => {

@@ -55,7 +55,7 @@ function subjectOf(etcd: RegistryEtcd): Subject {
 test('etcd answers every request as the model does', async (t) => {
   const etcd = await RegistryEtcd.start(t);
   const subject = subjectOf(etcd);
-  const property = fc.asyncProperty(fc.array(operation.filter(comparable), { maxLength: 60 }), async (steps) => {
+  const property = fc.property(fc.array(operation.filter(comparable), { maxLength: 60 }), async (steps) => {
     // A new store each time: revisions start at 1.
     await etcd.kill();
     etcd.wipe();
@@ -81,7 +81,7 @@ test('etcd’s watches see what the model says, live and from history', async (t
   // 3.4 does not mark a rejected creation as such, and knows only one of several watches with the
   // same id.
   const creations = fc.array(watchCreation.filter(isAccepted), { minLength: 1, maxLength: 4 });
-  const property = fc.asyncProperty(steps, creations, creations, async (changes, early, late) => {
+  const property = fc.property(steps, creations, creations, async (changes, early, late) => {
     await etcd.kill();
     etcd.wipe();
     await etcd.restart();

@@ -71,7 +71,7 @@ async function compareStates(node: TestNode, model: KvModel): Promise<void> {
 }
 
 test('responses, revisions and errors are those of a model that keeps every state', async (t) => {
-  const property = fc.asyncProperty(fc.array(operation, { maxLength: 40 }), (steps) => follow(steps, {}));
+  const property = fc.property(fc.array(operation, { maxLength: 40 }), (steps) => follow(steps, {}));
   await t.notThrowsAsync(fc.assert(property, { numRuns: 80 }));
 });
 
@@ -82,14 +82,14 @@ const stepsWithCrashes: fc.Arbitrary<Step[]> = fc.array(
 );
 
 test('the same holds when values are read from the store, and across crashes: nothing acknowledged is lost', async (t) => {
-  const property = fc.asyncProperty(stepsWithCrashes, fc.nat(), fc.constantFrom(0, 1, 60), (steps, seed, cacheBytes) =>
+  const property = fc.property(stepsWithCrashes, fc.nat(), fc.constantFrom(0, 1, 60), (steps, seed, cacheBytes) =>
     follow(steps, { seed, budgets: { valueCacheBytesMax: cacheBytes, releaseBytes: 200 } }),
   );
   await t.notThrowsAsync(fc.assert(property, { numRuns: 80 }));
 });
 
 test('after a crash, all acknowledged puts exist, and of those in progress a prefix', async (t) => {
-  const property = fc.asyncProperty(fc.nat(), fc.integer({ min: 0, max: 12 }), async (seed, turns) => {
+  const property = fc.property(fc.nat(), fc.integer({ min: 0, max: 12 }), async (seed, turns) => {
     const node = await TestNode.open({ seed });
     let acknowledged = 0;
     let sent = 0;

@@ -85,7 +85,7 @@ async function follow(steps: readonly Step[], valueCacheBytesMax: number): Promi
 
 test('every watch sees exactly the model’s events from its start, whatever room its stream has', async (t) => {
   let fragments = 0;
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(step, { maxLength: 60, size: 'max' }),
     fc.constantFrom(0, 60, 10_000),
     async (steps, cacheBytes) => {

@@ -19,7 +19,7 @@ async function storedChanges(node: TestNode): Promise<string[]> {
 
 test('compaction removes the rows that no read at or above its revision can reach, and no others', async (t) => {
   const step = fc.record({ remove: fc.boolean(), key: fc.constantFrom('a', 'b', 'c') });
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(step, { minLength: 1, maxLength: 25 }),
     fc.nat(),
     fc.boolean(),

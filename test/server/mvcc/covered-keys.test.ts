@@ -39,7 +39,7 @@ test('a range is covered only without a gap', (t) => {
   }
 });
 
-test('a key is covered if one of the ranges contains it', (t) => {
+test('a key is covered if one of the ranges contains it', async (t) => {
   const text = fc.string({ unit: fc.constantFrom('a', 'b', 'c', '\0'), maxLength: 3 });
   const range: fc.Arbitrary<KeyRange> = fc.oneof(
     text.map((start) => ({ start, end: null, single: true })),
@@ -57,5 +57,5 @@ test('a key is covered if one of the ranges contains it', (t) => {
       );
     }
   });
-  t.notThrows(() => fc.assert(property, { numRuns: 1000 }));
+  await t.notThrowsAsync(fc.assert(property, { numRuns: 1000 }));
 });

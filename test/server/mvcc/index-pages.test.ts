@@ -41,13 +41,13 @@ async function pagesOf(node: TestNode): Promise<{ ends: RevisionKey[]; keys: str
   for await (const rows of node.store.scan(indexPageRange())) {
     for (const row of rows) {
       found.ends.push(decodeIndexPageKey(row.key));
-      for (const page = new IndexPageReader(row.value); page.next(); ) found.keys.push(page.key);
+      for (const page = new IndexPageReader(row.value); page.next();) found.keys.push(page.key);
     }
   }
   return found;
 }
 
-test('a page returns the changes that were written to it', (t) => {
+test('a page returns the changes that were written to it', async (t) => {
   const key = fc.uint8Array({ maxLength: 300 }).map((bytes) => Buffer.from(bytes).toString('latin1'));
   const revision = fc.oneof(fc.nat(200), fc.maxSafeNat());
   const change = fc.record({
@@ -71,14 +71,14 @@ test('a page returns the changes that were written to it', (t) => {
     for (let round = 0; round < 2; round++) {
       for (const each of changes) writer.add(each);
       const found: IndexedChange[] = [];
-      for (const page = new IndexPageReader(writer.take()); page.next(); ) {
+      for (const page = new IndexPageReader(writer.take()); page.next();) {
         const { key, createRevision, modRevision, modSub, version, lease, rowBytes } = page;
         found.push({ key, createRevision, modRevision, modSub, version, lease, rowBytes });
       }
       assert.deepEqual(found, changes);
     }
   });
-  t.notThrows(() => fc.assert(property));
+  await t.notThrowsAsync(fc.assert(property));
 });
 
 test('after any writes, compactions and crashes, a restart restores the same index', async (t) => {
@@ -89,7 +89,7 @@ test('after any writes, compactions and crashes, a restart restores the same ind
     { weight: 2, arbitrary: fc.record({ kind: fc.constant('compact' as const), back: fc.nat(4) }) },
     { weight: 1, arbitrary: fc.record({ kind: fc.constantFrom('crash' as const, 'kill' as const, 'stop' as const) }) },
   );
-  const property = fc.asyncProperty(fc.array(step, { maxLength: 40 }), fc.nat(), async (steps, seed) => {
+  const property = fc.property(fc.array(step, { maxLength: 40 }), fc.nat(), async (steps, seed) => {
     const node = await TestNode.open({ seed, budgets: { ...smallPages, releaseBytes: 200 } });
     for (const each of [...steps, { kind: 'crash' } as const]) {
       if (each.kind === 'put') await node.put(each.key, 'v'.repeat(node.revision % 7));

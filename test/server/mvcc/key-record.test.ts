@@ -84,7 +84,7 @@ const history: fc.Arbitrary<Change[]> = fc
     return changes;
   });
 
-test('reads and compactions agree with a plain list of changes', (t) => {
+test('reads and compactions agree with a plain list of changes', async (t) => {
   const property = fc.property(
     history,
     fc.array(fc.integer({ min: 1, max: 24 }), { maxLength: 4 }),
@@ -122,5 +122,5 @@ test('reads and compactions agree with a plain list of changes', (t) => {
       }
     },
   );
-  t.notThrows(() => fc.assert(property, { numRuns: 500 }));
+  await t.notThrowsAsync(fc.assert(property, { numRuns: 500 }));
 });

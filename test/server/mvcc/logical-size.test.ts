@@ -26,7 +26,7 @@ test('a compaction at the successor’s revision deletes a superseded row; a tom
   t.deepEqual(after, [30, 20, 10, 0]);
 });
 
-test('it equals a simple sum, over many more revisions than one chunk has', (t) => {
+test('it equals a simple sum, over many more revisions than one chunk has', async (t) => {
   const property = fc.property(
     fc.array(fc.record({ bytes: fc.nat({ max: 100 }), ahead: fc.boolean(), compact: fc.nat({ max: 400 }) }), {
       minLength: 1,
@@ -58,7 +58,7 @@ test('it equals a simple sum, over many more revisions than one chunk has', (t) 
       }
     },
   );
-  t.notThrows(() => fc.assert(property, { numRuns: 40 }));
+  await t.notThrowsAsync(fc.assert(property, { numRuns: 40 }));
 });
 
 /** Bytes of the revision rows in the store. */
@@ -78,7 +78,7 @@ test('once compaction has deleted its rows, the rows in the store are the size, 
     length: fc.nat({ max: 300 }),
     at: fc.nat(),
   });
-  const property = fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 25 }), async (steps) => {
+  const property = fc.property(fc.array(step, { minLength: 1, maxLength: 25 }), async (steps) => {
     const node = await TestNode.open();
     for (const { kind, key, length, at } of steps) {
       if (kind === 'put') await node.put(key, 'v'.repeat(length));

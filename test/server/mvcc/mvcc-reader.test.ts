@@ -55,7 +55,7 @@ test('with a limit of one, the result is the first of the whole order, at any re
     maxCreateRevision: bound,
   });
   await fc.assert(
-    fc.asyncProperty(fields, async (init) => {
+    fc.property(fields, async (init) => {
       const all = await readRange(node.node.store, RangeRequest.create({ ...everything, ...init }));
       const first = await readRange(node.node.store, RangeRequest.create({ ...everything, ...init, limit: 1 }));
       t.deepEqual(first, { ...all, kvs: all.kvs.slice(0, 1), more: all.kvs.length > 1 });

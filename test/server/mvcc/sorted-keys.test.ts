@@ -16,7 +16,7 @@ function visited(keys: SortedKeys, range: KeyRange, limit = Number.POSITIVE_INFI
 
 function walkedInBlocks(keys: SortedKeys, from: string): string[] {
   const found: string[] = [];
-  for (let key = from; ; ) {
+  for (let key = from; ;) {
     const block = keys.blockFrom(key);
     if (block.length === 0) return found;
     found.push(...block.map((record) => record.key));
@@ -27,7 +27,7 @@ function walkedInBlocks(keys: SortedKeys, from: string): string[] {
 const everything: KeyRange = { start: '', end: null, single: false };
 const keyText = fc.string({ unit: fc.constantFrom('a', 'b', '\u00ff', '\0'), maxLength: 8 });
 
-test('few keys: all operations agree with a sorted array', (t) => {
+test('few keys: all operations agree with a sorted array', async (t) => {
   const step = fc.record({ remove: fc.boolean(), key: keyText });
   const steps = fc.array(step, { maxLength: 80 });
   const property = fc.property(
@@ -62,7 +62,7 @@ test('few keys: all operations agree with a sorted array', (t) => {
       );
     },
   );
-  t.notThrows(() => fc.assert(property, { numRuns: 1_000 }));
+  await t.notThrowsAsync(fc.assert(property, { numRuns: 1_000 }));
 });
 
 for (const order of ['random', 'ascending', 'descending'] as const) {

@@ -45,9 +45,9 @@ const step = (bytesMax: number) =>
   });
 
 for (const bytesMax of [0, 40, 200, 5_000, 300_000]) {
-  test(`the limit of ${bytesMax} bytes is never exceeded, and cached values are the newest of their keys`, (t) => {
+  test(`the limit of ${bytesMax} bytes is never exceeded, and cached values are the newest of their keys`, async (t) => {
     const steps = fc.array(step(bytesMax), { maxLength: 400, size: 'max' });
-    t.notThrows(() =>
+    await t.notThrowsAsync(
       fc.assert(
         fc.property(steps, (each) => follow(each, bytesMax)),
         { numRuns: 150 },

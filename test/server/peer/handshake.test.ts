@@ -44,8 +44,8 @@ function reasonOf(change: Partial<Greeting>, view: LocalView = local): RefusalRe
   return verdict.kind === 'refused' ? verdict.refusal.reason : verdict.kind;
 }
 
-test('a greeting survives the conversion to headers and back, whatever the name is', (t) => {
-  fc.assert(
+test('a greeting survives the conversion to headers and back, whatever the name is', async (t) => {
+  await fc.assert(
     fc.property(
       fc.string({ maxLength: 40, unit: 'grapheme' }).filter((name) => !/\p{Cc}/u.test(name)),
       fc.bigInt({ min: 1n, max: 2n ** 64n - 1n }),

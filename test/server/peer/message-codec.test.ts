@@ -35,8 +35,8 @@ test('questions and answers have the form that members of version 0.1 send', (t)
   t.is(hex({ kind: 'answer', id, name, body }), '26' + '0000000a' + '016e' + '07' + '0807' + '120162' + '1801');
 });
 
-test('every message survives a round trip, many in one frame, in order', (t) => {
-  fc.assert(
+test('every message survives a round trip, many in one frame, in order', async (t) => {
+  await fc.assert(
     fc.property(fc.array(peerMessage, { maxLength: 10 }), (messages) => {
       t.deepEqual(decoded(encodeFrame(messages)), messages);
     }),
@@ -45,8 +45,8 @@ test('every message survives a round trip, many in one frame, in order', (t) => 
   t.pass();
 });
 
-test('the size that queues count is never less than the encoded size of a message', (t) => {
-  fc.assert(
+test('the size that queues count is never less than the encoded size of a message', async (t) => {
+  await fc.assert(
     fc.property(peerMessage, (message) => encodeFrame([message]).length - 4 <= messageBytesBound(message)),
     { numRuns: 1000 },
   );
@@ -105,7 +105,7 @@ test('a name that is no UTF-8 or too long is refused', (t) => {
   t.throws(() => decoded(sealed(body)), { message: /^question: string longer than 256 bytes/ });
 });
 
-test('random and mutated bytes with a correct checksum cause messages or a WireError, nothing else', (t) => {
+test('random and mutated bytes with a correct checksum cause messages or a WireError, nothing else', async (t) => {
   const survives = (body: Buffer): boolean => {
     try {
       decoded(sealed(body));
@@ -114,11 +114,11 @@ test('random and mutated bytes with a correct checksum cause messages or a WireE
     }
     return true;
   };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (array) => survives(Buffer.from(array))),
     { numRuns: 2000 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(peerMessage, { minLength: 1, maxLength: 4 }),
       fc.nat(),

@@ -117,16 +117,12 @@ test('an empty snapshot can be transferred', async (t) => {
 
 test('rows of any size in chunks of any length arrive unchanged', async (t) => {
   await fc.assert(
-    fc.asyncProperty(
-      fc.array(fc.nat(3000), { maxLength: 40 }),
-      fc.integer({ min: 1, max: 10 }),
-      async (sizes, chunk) => {
-        const pair = new Pair({ snapshotFrameBytes: 1000, socketBytesMax: 2000, snapshotWaitingBytesMax: 3000 });
-        const rows = sizes.map((size, i) => ({ key: Buffer.from([i]), value: Buffer.alloc(size, i) }));
-        await pair.clock.outcome(pair.send([], { chunks: chunksOf(rows, chunk) }).done);
-        t.deepEqual(pair.receiver.sinks[0]!.rows, rows);
-      },
-    ),
+    fc.property(fc.array(fc.nat(3000), { maxLength: 40 }), fc.integer({ min: 1, max: 10 }), async (sizes, chunk) => {
+      const pair = new Pair({ snapshotFrameBytes: 1000, socketBytesMax: 2000, snapshotWaitingBytesMax: 3000 });
+      const rows = sizes.map((size, i) => ({ key: Buffer.from([i]), value: Buffer.alloc(size, i) }));
+      await pair.clock.outcome(pair.send([], { chunks: chunksOf(rows, chunk) }).done);
+      t.deepEqual(pair.receiver.sinks[0]!.rows, rows);
+    }),
     { numRuns: 30 },
   );
 });
@@ -402,14 +398,14 @@ test('the transfers of a closed transport fail, and no timer is left', async (t)
   t.is(pair.clock.pendingTimers, 0);
 });
 
-test('malformed snapshot frames give a WireError, nothing else', (t) => {
+test('malformed snapshot frames give a WireError, nothing else', async (t) => {
   const frames = [
     encodeSnapshotFrame({ kind: 'header', header }),
     encodeSnapshotFrame({ kind: 'rows', rows: rowsOf(3) }),
     encodeSnapshotFrame({ kind: 'end', totals: { rows: 3, bytes: 9 }, checksum: 77 }),
   ];
   t.deepEqual(decodeSnapshotFrame(frames[0]!), { kind: 'header', header });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...frames), fc.nat(), fc.nat(255), fc.nat(), (frame, at, byte, cut) => {
       const damaged = Buffer.from(frame.subarray(0, 5 + (cut % (frame.length - 4))));
       damaged[4 + (at % (damaged.length - 4))] = byte;

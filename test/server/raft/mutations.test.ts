@@ -240,16 +240,18 @@ for (const mutation of mutations.filter(({ film }) => film === undefined)) {
   test.serial(`found by random schedules: ${mutation.title}`, async (t) => {
     const setup: Setup = { voters: 3, learners: 0, appendBytesMax: 8, ...mutation.setup };
     t.teardown(plant(mutation));
-    const property = fc.property(
-      fc.integer(),
-      schedules(mutation.steps ?? 1_000),
-      (random, schedule) => void play(setup, random, schedule),
-    );
     // What is recorded is the number of the schedule among those of fast-check's seed.
     await findPlanted(t, `raft: ${mutation.title}`, { first: 0, count: runsMax }, async ({ first, count }) => {
+      let passed = 0;
+      const property = fc.property(fc.integer(), schedules(mutation.steps ?? 1_000), (random, schedule) => {
+        play(setup, random, schedule);
+        passed++;
+      });
       const limits = { path: String(first), numRuns: count, endOnFailure: true };
-      const { failed, counterexamplePath, errorInstance } = fc.check(property, { seed: mutation.seed ?? 7, ...limits });
-      return failed ? { seed: Number(counterexamplePath), report: String(errorInstance) } : undefined;
+      return fc.assert(property, { seed: mutation.seed ?? 7, ...limits }).then(
+        () => undefined,
+        (error) => ({ seed: first + passed, report: String(error.cause) }),
+      );
     });
   });
 }

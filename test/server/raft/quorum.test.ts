@@ -19,7 +19,7 @@ test('a quorum is the smallest size at which any two groups overlap', (t) => {
   }
 });
 
-test('the majority index is the highest that every member of some majority has reached', (t) => {
+test('the majority index is the highest that every member of some majority has reached', async (t) => {
   const property = fc.property(
     voterIds,
     fc.array(fc.nat({ max: 8 }), { minLength: 6, maxLength: 6 }),
@@ -36,10 +36,10 @@ test('the majority index is the highest that every member of some majority has r
       );
     },
   );
-  t.notThrows(() => fc.assert(property));
+  await t.notThrowsAsync(fc.assert(property));
 });
 
-test('an election is won with a majority of granted votes, lost when none is possible any more, else pending', (t) => {
+test('an election is won with a majority of granted votes, lost when none is possible any more, else pending', async (t) => {
   const votes = fc.array(fc.constantFrom(true, false, undefined), { minLength: 6, maxLength: 6 });
   const property = fc.property(voterIds, votes, fc.boolean(), (voters, choices, stranger) => {
     const cast = new Map<bigint, boolean>();
@@ -55,5 +55,5 @@ test('an election is won with a majority of granted votes, lost when none is pos
       count(true) * 2 > voters.length ? 'won' : (count(true) + open) * 2 > voters.length ? 'pending' : 'lost';
     assert.equal(voteResult(new Set(voters), cast), expected);
   });
-  t.notThrows(() => fc.assert(property));
+  await t.notThrowsAsync(fc.assert(property));
 });

@@ -188,7 +188,7 @@ test('contradictions fail assertions: applied or committed after the end of the 
   t.throws(() => log.discardTo(1), asserted);
 });
 
-test('entries and terms are unaffected when earlier ones are discarded', (t) => {
+test('entries and terms are unaffected when earlier ones are discarded', async (t) => {
   const property = fc.property(
     fc.array(fc.nat({ max: 1 }), { minLength: 1, maxLength: 30 }),
     fc.array(fc.nat({ max: 30 }), { maxLength: 8 }),
@@ -217,7 +217,7 @@ test('entries and terms are unaffected when earlier ones are discarded', (t) => 
       assert.deepEqual(indexes(log.takeUnoffered().entries), [next.index]);
     },
   );
-  t.notThrows(() => fc.assert(property));
+  await t.notThrowsAsync(fc.assert(property));
 });
 
 test('applying and discarding a long log entry by entry, as after a crash, takes linear time', (t) => {

@@ -19,13 +19,13 @@ const setups: readonly (readonly [string, Setup])[] = [
 ];
 
 for (const [name, setup] of setups) {
-  test(`${name}: the invariants hold in all schedules, and without faults the cluster recovers`, (t) => {
+  test(`${name}: the invariants hold in all schedules, and without faults the cluster recovers`, async (t) => {
     const total = { elections: 0, commits: 0, reads: 0, configurations: 0 };
     const property = fc.property(fc.integer(), schedules(600), (random, schedule) => {
       const outcome = play(setup, random, schedule);
       for (const key of Object.keys(total) as (keyof typeof total)[]) total[key] += outcome[key];
     });
-    fc.assert(property, { seed, numRuns: runs });
+    await fc.assert(property, { seed, numRuns: runs });
     t.true(total.elections > runs && total.commits > 2 * runs && total.reads > runs, JSON.stringify(total));
     t.log(JSON.stringify(total));
   });

@@ -162,7 +162,7 @@ test('the parts together equal the response of Range, for all requests', async (
     serializable: fc.boolean(),
   });
   await fc.assert(
-    fc.asyncProperty(request, async (fields) => {
+    fc.property(request, async (fields) => {
       const range = await node.answer(() => node.service.range(RangeRequest.create(fields), testCall));
       const answers = await parts(node, fields);
       const { header, count, more } = answers.at(-1)!;

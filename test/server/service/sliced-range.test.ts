@@ -49,7 +49,7 @@ test('the response equals that of a single read, for all requests and wherever t
     minModRevision: fc.constantFrom(0, 0, 2000),
   });
   await fc.assert(
-    fc.asyncProperty(fields, async (init) => {
+    fc.property(fields, async (init) => {
       const request = RangeRequest.create(init);
       t.true(isSliceable(request));
       const wanted = await readRange(node.node.store, request);

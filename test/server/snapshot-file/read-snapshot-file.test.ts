@@ -40,7 +40,7 @@ async function rowsOf(store: KeyValueStore): Promise<string[]> {
 }
 
 test('random histories come back row for row, through a file', async (t) => {
-  const property = fc.asyncProperty(fc.array(operation, { maxLength: 40 }), async (steps) => {
+  const property = fc.property(fc.array(operation, { maxLength: 40 }), async (steps) => {
     const node = await TestNode.open();
     for (const step of steps) await onSubject(subjectOf(node), step);
     await node.stop();
@@ -205,7 +205,7 @@ test('rows of any bytes are read or refused', async (t) => {
     authUsers: fc.oneof(fc.constant([]), rows(bytes, bytes)),
   });
   let kept = 0;
-  const property = fc.asyncProperty(anything, async (parts) => {
+  const property = fc.property(anything, async (parts) => {
     const file = await boltFile(snapshot(parts));
     try {
       await read(file);

@@ -246,14 +246,6 @@ test('info logs of earlier starts are kept to a few', async (t) => {
   t.is(old.length, 5);
 });
 
-test('a missing libatomic is named together with its package', (t) => {
-  const cause = new Error('libatomic.so.1: cannot open shared object file: No such file or directory');
-  const error = explainLoadFailure(new Error("Cannot load addon 'file:///x.node'", { cause }));
-  t.regex(error.message, /install libatomic1/);
-  t.regex(error.message, /libatomic\.so\.1: cannot open/);
-  t.notRegex(explainLoadFailure(new Error('no such module')).message, /libatomic/);
-});
-
 test('a system with old libraries is told what the store needs, and which package has it', (t) => {
   const explained = (version: string): string => {
     const cause = new Error(`/lib64/libstdc++.so.6: version \`${version}' not found (required by /x.node)`);

@@ -6,7 +6,7 @@ import fc from '../../harness/fast-check.ts';
 
 const eventOf = (bytes: number): Event => Event.create({ kv: KeyValue.create({ value: Buffer.alloc(bytes) }) });
 
-test('parts hold all events in order, none empty, and only a single event may exceed the limit', (t) => {
+test('parts hold all events in order, none empty, and only a single event may exceed the limit', async (t) => {
   const sizes = fc.array(fc.nat({ max: 400 }), { minLength: 1, maxLength: 60 });
   const property = fc.property(sizes, fc.integer({ min: 200, max: 2000 }), (bytes, bytesMax) => {
     const events = bytes.map(eventOf);
@@ -26,7 +26,7 @@ test('parts hold all events in order, none empty, and only a single event may ex
       assert.ok(part.length === 1 || size <= bytesMax, `${size} bytes, limit ${bytesMax}`);
     }
   });
-  t.notThrows(() => fc.assert(property, { numRuns: 300 }));
+  await t.notThrowsAsync(fc.assert(property, { numRuns: 300 }));
 });
 
 test('events that fit together are not split', (t) => {

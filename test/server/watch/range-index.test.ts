@@ -39,13 +39,13 @@ test('the ranges that contain a key are found, including nested and open-ended o
   }
 });
 
-test('after any additions and removals, a lookup finds the same ranges as a comparison with each', (t) => {
+test('after any additions and removals, a lookup finds the same ranges as a comparison with each', async (t) => {
   const text = fc.string({ unit: fc.constantFrom('a', 'b', 'c'), maxLength: 3 });
   const step = fc.oneof(
     { weight: 3, arbitrary: fc.record({ start: text, end: fc.option(text), remove: fc.constant(undefined) }) },
     { weight: 2, arbitrary: fc.record({ start: fc.constant(''), end: fc.constant(null), remove: fc.nat() }) },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(step, { maxLength: 60 }),
       fc.array(text, { maxLength: 10 }),

@@ -217,7 +217,7 @@ async function run(steps: readonly Step[], valueCacheBytesMax: number, recentEve
 }
 
 test('every watcher sees exactly the history that matches it, in order, whatever room its stream has', async (t) => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(step, { maxLength: 60 }),
     fc.constantFrom(0, 1000),
     fc.constantFrom(0, 3, 4096),

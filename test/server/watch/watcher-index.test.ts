@@ -17,7 +17,7 @@ const range: fc.Arbitrary<KeyRange> = fc.oneof(
   fc.record({ start: text, end: text, single: fc.constant(false) }),
 );
 
-test('a key finds exactly the watchers whose range contains it, each once', (t) => {
+test('a key finds exactly the watchers whose range contains it, each once', async (t) => {
   const property = fc.property(
     fc.array(range, { maxLength: 20 }),
     fc.array(fc.nat({ max: 19 })),
@@ -36,7 +36,7 @@ test('a key finds exactly the watchers whose range contains it, each once', (t) 
       for (const watcher of expected) assert.ok(found.includes(watcher));
     },
   );
-  t.notThrows(() => fc.assert(property, { numRuns: 500 }));
+  await t.notThrowsAsync(fc.assert(property, { numRuns: 500 }));
 });
 
 test('ranges whose concatenated bounds are equal are distinguished', (t) => {

@@ -323,9 +323,9 @@ const types: readonly MessageType<unknown>[] = [
 ];
 
 for (const type of types) {
-  test(`any ${type.name} is unchanged after a round trip through JSON and protobuf`, (t) => {
+  test(`any ${type.name} is unchanged after a round trip through JSON and protobuf`, async (t) => {
     const mapping = jsonMapping(type);
-    fc.assert(
+    await fc.assert(
       fc.property(messageArbitrary(type), (message) => {
         const text = mapping.stringify(message);
         JSON.parse(text);
@@ -338,7 +338,7 @@ for (const type of types) {
   });
 }
 
-test('everything that JSON.parse refuses is refused, and only JsonError is thrown', (t) => {
+test('everything that JSON.parse refuses is refused, and only JsonError is thrown', async (t) => {
   const valid = messageArbitrary(m.TxnRequest).map((message) => txn.stringify(message));
   const tokens = [
     '{',
@@ -369,7 +369,7 @@ test('everything that JSON.parse refuses is refused, and only JsonError is throw
     )
     .map(([text, edits]) => edits.reduce((out, [at, cut, put]) => splice(out, at % (out.length + 1), cut, put), text));
   let accepted = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(damaged, fc.string(), fc.json()), (text) => {
       try {
         txn.parse(text);

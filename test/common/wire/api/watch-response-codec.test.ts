@@ -12,7 +12,7 @@ const picks = fc.array(fc.record({ header: fc.nat(3), events: fc.nat(3), plain: 
   maxLength: 30,
 });
 
-test('whatever responses share, each is encoded as by the generated codec', (t) => {
+test('whatever responses share, each is encoded as by the generated codec', async (t) => {
   const property = fc.property(answers, picks, (parts, chosen) => {
     const codec = new WatchResponseCodec();
     const at = (i: number): WatchResponse => parts[i % parts.length]!;
@@ -32,5 +32,5 @@ test('whatever responses share, each is encoded as by the generated codec', (t) 
       sent.map((answer) => encode(WatchResponse, answer)),
     );
   });
-  t.notThrows(() => fc.assert(property, { numRuns: 300 }));
+  await t.notThrowsAsync(fc.assert(property, { numRuns: 300 }));
 });

@@ -125,9 +125,9 @@ test('a reader refuses a message that is announced as too large before it has ar
   t.is(error?.message, 'grpc: received message larger than max (11 vs. 10)');
 });
 
-test('messages that are split anywhere are read unchanged', (t) => {
+test('messages that are split anywhere are read unchanged', async (t) => {
   const bodies = fc.array(fc.uint8Array({ maxLength: 50 }), { maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       bodies,
       fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1, maxLength: 30 }),

@@ -391,13 +391,13 @@ test('the static table has the entries that RFC 7541 appendix A numbers', (t) =>
 const latin1Text = fc.uint8Array({ maxLength: 60 }).map((bytes) => Buffer.from(bytes).toString('latin1'));
 const field = fc.tuple(fc.oneof(fc.constantFrom('a', 'content-type', ':path', 'x-long-name'), latin1Text), latin1Text);
 
-test('any list of fields survives encoding and decoding, whatever the history of the table', (t) => {
+test('any list of fields survives encoding and decoding, whatever the history of the table', async (t) => {
   const step = fc.record({
     fields: fc.array(field, { maxLength: 8 }),
     extra: fc.array(field, { maxLength: 2 }),
     size: fc.option(fc.nat(5000)),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
       const encoder = new HpackEncoder();
       const decoder = newDecoder();
@@ -414,8 +414,8 @@ test('any list of fields survives encoding and decoding, whatever the history of
   );
 });
 
-test('stateless blocks can be decoded by anyone', (t) => {
-  fc.assert(
+test('stateless blocks can be decoded by anyone', async (t) => {
+  await fc.assert(
     fc.property(fc.array(field, { maxLength: 8 }), (fields) => {
       const block = encodeStateless(fields.map(([name, value]) => makeField(name, value)));
       t.deepEqual(decode(newDecoder(), block), fields);
@@ -423,8 +423,8 @@ test('stateless blocks can be decoded by anyone', (t) => {
   );
 });
 
-test('random bytes either decode or are a compression error', (t) => {
-  fc.assert(
+test('random bytes either decode or are a compression error', async (t) => {
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 100 }), { maxLength: 5 }), (blocks) => {
       const decoder = newDecoder();
       for (const block of blocks) {

@@ -61,8 +61,8 @@ test('every byte value survives alone and among others', (t) => {
   t.is(decode(encode(all.repeat(20))), all.repeat(20));
 });
 
-test('any string survives', (t) => {
-  fc.assert(
+test('any string survives', async (t) => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
       const text = Buffer.from(bytes).toString('latin1');
       t.is(decode(encode(text)), text);

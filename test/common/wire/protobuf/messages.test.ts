@@ -26,7 +26,7 @@ test('all messages of the API and of the log exist', (t) => {
   t.is(new Set(types.map(({ name }) => name)).size, types.length);
 });
 
-test('every message survives a round trip, with exactly the size that was computed', (t) => {
+test('every message survives a round trip, with exactly the size that was computed', async (t) => {
   for (const type of types) {
     const property = fc.property(messageArbitrary(type), (message) => {
       const bytes = encode(type, message);
@@ -35,7 +35,7 @@ test('every message survives a round trip, with exactly the size that was comput
       const shifted = Buffer.concat([Buffer.from([0xff, 0xff]), bytes, Buffer.from([0xff])]);
       assert.deepEqual(type.read(shifted, 2, 2 + bytes.length), message);
     });
-    t.notThrows(() => fc.assert(property, { numRuns: 25 }), type.name);
+    await t.notThrowsAsync(fc.assert(property, { numRuns: 25 }), type.name);
   }
 });
 
@@ -46,7 +46,7 @@ test('a message of defaults takes no bytes, and no bytes are a message of defaul
   }
 });
 
-test('fields that a newer version has added are skipped, wherever they stand', (t) => {
+test('fields that a newer version has added are skipped, wherever they stand', async (t) => {
   const unknown = fc.constantFrom(
     field(1000, 0, 0x96, 0x01),
     field(1001, 1, 1, 2, 3, 4, 5, 6, 7, 8),
@@ -57,11 +57,11 @@ test('fields that a newer version has added are skipped, wherever they stand', (
     const property = fc.property(messageArbitrary(type), unknown, unknown, (message, before, after) => {
       assert.deepEqual(decode(type, Buffer.concat([before, encode(type, message), after])), message);
     });
-    t.notThrows(() => fc.assert(property, { numRuns: 5 }), type.name);
+    await t.notThrowsAsync(fc.assert(property, { numRuns: 5 }), type.name);
   }
 });
 
-test('mutated bytes give a message or a WireError that names the message, and nothing else', (t) => {
+test('mutated bytes give a message or a WireError that names the message, and nothing else', async (t) => {
   const mutation = fc.record({ at: fc.nat(), byte: fc.integer({ min: 0, max: 255 }), cut: fc.nat({ max: 9 }) });
   let refused = 0;
   for (const type of types) {
@@ -86,14 +86,14 @@ test('mutated bytes give a message or a WireError that names the message, and no
         }
       },
     );
-    t.notThrows(() => fc.assert(property, { numRuns: 40 }), type.name);
+    await t.notThrowsAsync(fc.assert(property, { numRuns: 40 }), type.name);
   }
   t.true(refused > 100);
   // A failed decoding has no effect on the next one: the next message is read at full depth.
   t.notThrows(() => decode(api.TxnRequest, nestedTxn(45)));
 });
 
-test('random bytes cause at most a WireError', (t) => {
+test('random bytes cause at most a WireError', async (t) => {
   for (const type of types) {
     const property = fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       try {
@@ -102,7 +102,7 @@ test('random bytes cause at most a WireError', (t) => {
         assert.ok(error instanceof WireError, String(error));
       }
     });
-    t.notThrows(() => fc.assert(property, { numRuns: 40 }), type.name);
+    await t.notThrowsAsync(fc.assert(property, { numRuns: 40 }), type.name);
   }
 });
 

@@ -25,7 +25,7 @@ const uint64 = fc.oneof(
 /** Numbers at which the number of bytes changes. */
 const edges = fc.integer({ min: 0, max: 52 }).chain((bits) => fc.constantFrom(2 ** bits - 1, 2 ** bits, -(2 ** bits)));
 
-test('integers are written as varints and read back, 64 bits wide', (t) => {
+test('integers are written as varints and read back, 64 bits wide', async (t) => {
   const property = fc.property(int64, uint64, (signed, unsigned) => {
     const bytes = written(w.varintSize64(signed), (target) => w.writeVarint64(target, 0, signed));
     assert.deepEqual(bytes, varint(signed));
@@ -34,10 +34,10 @@ test('integers are written as varints and read back, 64 bits wide', (t) => {
     const plain = written(w.varintSize64(unsigned), (target) => w.writeVarint64(target, 0, unsigned));
     assert.equal(w.readUint64Big(plain, 0, plain.length, 'm'), unsigned);
   });
-  t.notThrows(() => fc.assert(property));
+  await t.notThrowsAsync(fc.assert(property));
 });
 
-test('safe integers are written as varints and read back as numbers', (t) => {
+test('safe integers are written as varints and read back as numbers', async (t) => {
   const property = fc.property(fc.oneof(fc.maxSafeInteger(), edges), (value) => {
     const bytes = written(w.varintSize(value), (target) => w.writeVarint(target, 0, value));
     assert.deepEqual(bytes, varint(BigInt(value)));
@@ -47,10 +47,10 @@ test('safe integers are written as varints and read back as numbers', (t) => {
     assert.equal(w.readUint32(bytes, 0, bytes.length, 'm'), Number(BigInt.asUintN(32, BigInt(value))));
     assert.equal(w.readBool(bytes, 0, bytes.length, 'm'), value !== 0);
   });
-  t.notThrows(() => fc.assert(property, { numRuns: 500 }));
+  await t.notThrowsAsync(fc.assert(property, { numRuns: 500 }));
 });
 
-test('numbers beyond the safe range are rounded, keep their sign, and can be written again', (t) => {
+test('numbers beyond the safe range are rounded, keep their sign, and can be written again', async (t) => {
   const property = fc.property(int64, uint64, (signed, unsigned) => {
     const bytes = varint(signed);
     const read = w.readInt64(bytes, 0, bytes.length, 'm');
@@ -62,7 +62,7 @@ test('numbers beyond the safe range are rounded, keep their sign, and can be wri
     const twice = written(w.varintSize(count), (target) => w.writeVarint(target, 0, count));
     assert.ok(Math.abs(w.readUint64(twice, 0, twice.length, 'm') - count) <= 1024);
   });
-  t.notThrows(() =>
+  await t.notThrowsAsync(
     fc.assert(property, {
       examples: [
         [(1n << 63n) - 1n, (1n << 64n) - 1n],

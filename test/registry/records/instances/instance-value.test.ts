@@ -140,7 +140,7 @@ test("a check's output is cut rather than costing the instance", (t) => {
   t.is('instance' in parsed ? parsed.instance.checks[0]?.output.length : undefined, 4096);
 });
 
-test('no value makes the parser throw, and parsed values survive a round trip', (t) => {
+test('no value makes the parser throw, and parsed values survive a round trip', async (t) => {
   const anyField = fc.oneof(
     fc.string(),
     fc.integer(),
@@ -173,7 +173,7 @@ test('no value makes the parser throw, and parsed values survive a round trip', 
     const again = parseInstanceValue(formatInstance(parsed.instance), defaults);
     return 'instance' in again && formatInstance(again.instance) === formatInstance(parsed.instance);
   });
-  t.notThrows(() => fc.assert(property, { numRuns: 2000, seed: 3 }));
+  await t.notThrowsAsync(fc.assert(property, { numRuns: 2000, seed: 3 }));
   t.true(read > 50);
 });
 

@@ -130,12 +130,12 @@ for (const { title, instance, link, sinceMs, problem, advice } of cases) {
   });
 }
 
-test('a verdict agrees with isServing, whatever the record says', (t) => {
+test('a verdict agrees with isServing, whatever the record says', async (t) => {
   const checkIds = fc.constantFrom('http', '_node_maintenance', '_service_maintenance:web-1');
   const check = fc.record({ id: checkIds, status: fc.constantFrom(...checkStatuses), output: fc.string() });
   const record = fc.record({ status: fc.constantFrom(...instanceStatuses), checks: fc.array(check, { maxLength: 4 }) });
   const situation = fc.constantFrom<Circumstances & Partial<Instance>>({}, { leaseId: 0n }, { hold });
-  fc.assert(
+  await fc.assert(
     fc.property(record, situation, (fields, { leaseId, ...more }) => {
       const instance = { ...web, ...fields, ...more };
       const { broken, chain, isServing: verdict } = verdictOf(instance, { leaseId });
