@@ -53,7 +53,7 @@ export function lookForFormerId(options: FormerIdOptions): Task {
 async function copiedId(service: Service, node: string): Promise<string | undefined> {
   const { key: start, rangeEnd } = syncRecords.range;
   const keys: string[] = [];
-  for (let key = start; keys.length < syncsMax; ) {
+  for (let key = start; keys.length < syncsMax;) {
     const request = RangeRequest.create({ key, rangeEnd, limit: 1, keysOnly: true });
     const [first] = (await service.range(request, outgoingCall({ timeoutMs }))).kvs;
     if (first === undefined) break;

@@ -42,10 +42,7 @@ export interface CoreCase {
 
 /** `add`: a learner with the requested URLs, and then its id to the record. `give`: the answer for this member. */
 export type CoreStep =
-  | Change
-  | { readonly remove: KnownMember }
-  | { readonly add: CoreRecord }
-  | { readonly give: KnownMember };
+  Change | { readonly remove: KnownMember } | { readonly add: CoreRecord } | { readonly give: KnownMember };
 
 /** The member that has this name, or was added for it. */
 export function namesakeOf(

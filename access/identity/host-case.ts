@@ -38,9 +38,7 @@ export interface HostCase {
  * `signIfFull`: the same, if the cluster has no space for the change. It then takes no token either.
  */
 export type HostStep =
-  | (Change & { readonly signIfFull?: HostRecord })
-  | { readonly clear: string }
-  | { readonly sign: HostRecord };
+  (Change & { readonly signIfFull?: HostRecord }) | { readonly clear: string } | { readonly sign: HostRecord };
 
 /** A request, with what the core node knows about its caller. */
 export type Received<Request> = Request & Pick<Applicant, 'key' | 'from'>;

@@ -162,7 +162,7 @@ export class HostIdentity {
   async #attempt(send: typeof askCluster): Promise<void> {
     /** Why the token did not help. */
     let problem: { readonly error: unknown; readonly message: string } | undefined;
-    for (let [ask, answers] = [firstAsk(this.#state, this.self), 0]; ; ) {
+    for (let [ask, answers] = [firstAsk(this.#state, this.self), 0]; ;) {
       try {
         const request = await this.#ask(ask, send);
         if (problem !== undefined || !isTokenUnheard(this.state, this.self, request))

@@ -1,16 +1,7 @@
 // Why a login fails. The text is for the log, the client and `acl explain`, so it never has the JWT.
 
 export type LoginCheck =
-  | 'method'
-  | 'format'
-  | 'algorithm'
-  | 'keys'
-  | 'signature'
-  | 'time'
-  | 'issuer'
-  | 'audience'
-  | 'claims'
-  | 'rules';
+  'method' | 'format' | 'algorithm' | 'keys' | 'signature' | 'time' | 'issuer' | 'audience' | 'claims' | 'rules';
 
 export class LoginRefusal extends Error {
   override readonly name = 'LoginRefusal';

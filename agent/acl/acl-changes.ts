@@ -156,7 +156,7 @@ export class AclChanges {
       ...this.#dead(table, 'bindings'),
       ...this.#dead(table, 'tokens'),
     ];
-    for (let table = this.#acls.rules.table; deadIn(table).length > 0; ) {
+    for (let table = this.#acls.rules.table; deadIn(table).length > 0;) {
       table = await this.#store.change(client, (current) => deadIn(current).slice(0, deadPerChange));
     }
   }

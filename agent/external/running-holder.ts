@@ -87,7 +87,7 @@ async function stateOf(
   id: bigint,
 ): Promise<'runs' | 'ended' | { readonly overdueInSeconds: number }> {
   const deadlineMs = clock.monotonicMs() + (waitSecondsMax + 1) * 1000;
-  for (let last = Number.POSITIVE_INFINITY; ; ) {
+  for (let last = Number.POSITIVE_INFINITY; ;) {
     const request = LeaseTimeToLiveRequest.create({ id });
     const { grantedTtl, ttl } = await service.leaseTimeToLive(request, outgoingCall({ timeoutMs: callTimeoutMs }));
     if (ttl > last) return 'runs';

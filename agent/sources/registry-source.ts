@@ -151,7 +151,7 @@ async function followHeld(
 /** Undefined if the cluster refuses, or the agent stops. */
 async function answered<T>(options: RecoveryOptions, ask: () => Promise<T>): Promise<T | undefined> {
   const { clock, isStopped, leaseId, log } = options;
-  for (let attempts = 0; !isStopped(); ) {
+  for (let attempts = 0; !isStopped();) {
     try {
       return await ask();
     } catch (error) {

@@ -75,7 +75,7 @@ class ConsulLock implements JobLock {
     this.#id = await this.#createSession({ ttlMs: this.#ttlMs, delayMs: lockDelayMs });
     this.#renewed(askedMs);
     const signal = AbortSignal.any([this.#interrupt.signal, this.#loss.signal]);
-    for (let read = await this.#read(); ; ) {
+    for (let read = await this.#read(); ;) {
       const { entry, index } = read;
       if (entry !== undefined && entry.flags !== lockFlags) throw failure(`the key ${entry.key} is not a lock`);
       if (entry?.holder === undefined && (await this.#change({ acquire: this.#id }))) break;
@@ -156,7 +156,7 @@ class ConsulLock implements JobLock {
   /** Notices that somebody has deleted the key, or ended the session. The renewals notice an agent that is away. */
   async #watch(): Promise<void> {
     const { signal } = this.#closing;
-    for (let index = 0; !signal.aborted; ) {
+    for (let index = 0; !signal.aborted;) {
       const read = await this.#read({ index, waitMs: watchMs, signal }).catch(() => undefined);
       if (read !== undefined && read.entry?.holder?.session !== this.#id) return this.#lose();
       index = read?.index ?? 0;

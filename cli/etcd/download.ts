@@ -22,7 +22,7 @@ export async function beginDownload(path: string): Promise<Download> {
   let position = 0;
   return {
     async write(bytes) {
-      for (let done = 0; done < bytes.length; ) {
+      for (let done = 0; done < bytes.length;) {
         const { bytesWritten } = await handle.write(bytes, done, bytes.length - done, position);
         done += bytesWritten;
         position += bytesWritten;

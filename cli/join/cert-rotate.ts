@@ -48,7 +48,7 @@ export const certRotate = defineVerb({
     }
     await rotationRecord.put(storeOf(session), '', '');
     const endMs = clock.monotonicMs() + rotationTimeoutMs;
-    for (let shown = '', lastLooks = 0, spreadMs = 0; clock.monotonicMs() < endMs + 2 * spreadMs; ) {
+    for (let shown = '', lastLooks = 0, spreadMs = 0; clock.monotonicMs() < endMs + 2 * spreadMs;) {
       await sleep(clock, Math.max(lookEveryMs, before.hosts.size * lookPerHostMs));
       const records = await readJoinRecords(session);
       const { lineage, trusted } = records.authority;

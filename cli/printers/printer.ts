@@ -65,10 +65,7 @@ export interface Printer {
 }
 
 export type MemberChangeResponse =
-  | m.MemberAddResponse
-  | m.MemberRemoveResponse
-  | m.MemberUpdateResponse
-  | m.MemberPromoteResponse;
+  m.MemberAddResponse | m.MemberRemoveResponse | m.MemberUpdateResponse | m.MemberPromoteResponse;
 
 export interface PrinterOptions {
   readonly hex: boolean;

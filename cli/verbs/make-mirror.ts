@@ -104,7 +104,7 @@ class Mirror {
     const { client } = this.#session;
     const { key: start, rangeEnd } = prefixRange(this.#prefix);
     let revision = 0;
-    for (let key = start; ; ) {
+    for (let key = start; ;) {
       const request = RangeRequest.create({ key, rangeEnd, limit: pageKeys, revision });
       const { header, kvs, more } = await client.range(request, this.#session.call());
       if (revision === 0) revision = header?.revision ?? 0;

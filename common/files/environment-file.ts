@@ -26,7 +26,7 @@ export function readEnvironmentFile(text: string): EnvironmentFile {
   const lines = new Map<string, number>();
   const warnings: LineWarning[] = [];
   const noEffect = (line: number, why: string) => warnings.push({ line, message: `has no effect: ${why}` });
-  for (let at = 0, line = 1; at < text.length; ) {
+  for (let at = 0, line = 1; at < text.length;) {
     const lineEnd = text.indexOf('\n', at);
     let end = lineEnd < 0 ? text.length : lineEnd;
     const content = text.slice(at, end);

@@ -6,7 +6,7 @@ export interface Token {
 }
 
 export function* hclTokens(text: string): Generator<Token> {
-  for (let at = 0, line = 1; at < text.length; ) {
+  for (let at = 0, line = 1; at < text.length;) {
     const end = tokenEnd(text, at);
     const token = text.slice(at, end);
     if (!/^(?:[\s,#]|\/[/*])/.test(token)) yield { text: token, line };

@@ -14,7 +14,7 @@ export function readUserBytes(path: string, bytesMax = userFileBytesMax): Buffer
   try {
     const chunks: Buffer[] = [];
     const chunk = Buffer.allocUnsafe(chunkBytes);
-    for (let total = 0; total <= bytesMax; ) {
+    for (let total = 0; total <= bytesMax;) {
       const count = readSync(file, chunk);
       if (count === 0) break;
       chunks.push(Buffer.from(chunk.subarray(0, count)));

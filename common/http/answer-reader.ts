@@ -60,7 +60,7 @@ export class AnswerReader {
 
   /** Throws an AnswerError. */
   receive(chunk: Buffer): void {
-    for (let at = 0; at < chunk.length && !this.isOver; ) {
+    for (let at = 0; at < chunk.length && !this.isOver;) {
       at = this.#state === 'body' ? this.#readBody(chunk, at) : this.#readLine(chunk, at);
     }
   }

@@ -39,7 +39,7 @@ export function validities(pems: { readonly cert?: string | undefined; readonly 
 /** Of several issuers of one certificate, the last in `trusted` counts. */
 function issuersOf(certificate: X509Certificate | undefined, trusted: readonly X509Certificate[]): X509Certificate[] {
   const issuers: X509Certificate[] = [];
-  for (let at = certificate; at !== undefined && issuers.length < chainLengthMax; ) {
+  for (let at = certificate; at !== undefined && issuers.length < chainLengthMax;) {
     const issued: X509Certificate = at;
     at = trusted.findLast((it) => issued.issuer === it.subject && issued.verify(it.publicKey));
     if (at === undefined || issuers.includes(at)) break;

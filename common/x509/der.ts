@@ -26,7 +26,7 @@ const lengthOctetsMax = 4;
 /** The values that follow each other in `bytes`. Throws if they are cut off or not DER. */
 export function readValues(bytes: Buffer): DerValue[] {
   const values: DerValue[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const { value, end } = readValue(bytes, at);
     values.push(value);
     at = end;

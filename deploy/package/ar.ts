@@ -28,7 +28,7 @@ export function arArchive(members: readonly ArMember[], mtime: number): Buffer {
 export function arMembers(archive: Buffer): ArMember[] {
   if (archive.toString('latin1', 0, magic.length) !== magic) throw new Error('not an ar archive');
   const members: ArMember[] = [];
-  for (let at = magic.length; at + headerBytes <= archive.length; ) {
+  for (let at = magic.length; at + headerBytes <= archive.length;) {
     const name = archive
       .toString('latin1', at, at + 16)
       .trim()

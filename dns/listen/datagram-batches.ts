@@ -206,7 +206,7 @@ export class DatagramBatches {
   /** Sends the responses in the slots from `first` until before `end`. */
   #send(fd: number, first: number, end: number, sendAlone: SendAlone): void {
     const { vectors, data } = this.#responses;
-    for (let next = first; next < end; ) {
+    for (let next = first; next < end;) {
       const sent = this.#calls.send(fd, this.#responses.from(next), end - next, dontWait);
       if (sent > 0) {
         next += sent;

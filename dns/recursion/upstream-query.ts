@@ -129,7 +129,7 @@ function areNamesWhole(message: Buffer, owner: number, fixed: number): boolean {
 /** Each pointer must lead further back (RFC 1035 section 4.1.4), so there are no loops. */
 function isWholeName(message: Buffer, start: number): boolean {
   let octets = 0;
-  for (let at = start, before = start; ; ) {
+  for (let at = start, before = start; ;) {
     const length = message[at];
     if (length === 0) return true;
     if (length === undefined) return false;

@@ -63,7 +63,7 @@ export class MessageWriter {
     this.#buffer[3] = rcode & 0x0f;
     this.#buffer[5] = 1;
     this.#length = headerOctets;
-    for (let at = 0; at < question.name.length; ) at = this.#label(question.name, at);
+    for (let at = 0; at < question.name.length;) at = this.#label(question.name, at);
     this.#buffer[this.#length++] = 0;
     this.#uint16(question.type);
     this.#uint16(classIn);
@@ -167,7 +167,7 @@ export class MessageWriter {
 
   #nameInFull(name: Name): void {
     this.#remember(name, this.#length);
-    for (let at = 0; at < name.length; ) at = this.#label(name, at);
+    for (let at = 0; at < name.length;) at = this.#label(name, at);
     this.#buffer[this.#length++] = 0;
   }
 

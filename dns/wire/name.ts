@@ -25,7 +25,7 @@ export function nameFromText(text: string): Name {
 /** Returns the labels, leftmost first. */
 export function labelsOf(name: Name): string[] {
   const labels: string[] = [];
-  for (let at = 0; at < name.length; ) {
+  for (let at = 0; at < name.length;) {
     const end = at + 1 + name.charCodeAt(at);
     labels.push(name.slice(at + 1, end));
     at = end;

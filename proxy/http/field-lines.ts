@@ -40,7 +40,7 @@ export function linesOf(fields: RawHeaders): FieldLines {
 
 export function splitLines(lines: FieldLines): RawHeaders {
   const fields: string[] = [];
-  for (let start = 0; start < lines.length; ) {
+  for (let start = 0; start < lines.length;) {
     const colon = lines.indexOf(':', start);
     const end = lines.indexOf('\r', colon);
     fields.push(lines.slice(start, colon), lines.slice(colon + 2, end));
@@ -56,7 +56,7 @@ export function linesWhere(lines: FieldLines, test: (lowerName: string) => boole
 
 /** The value of the first field with this name, which must be a token. */
 export function fieldValue(lines: FieldLines, lowerName: string): string | undefined {
-  for (let start = 0; start < lines.length; ) {
+  for (let start = 0; start < lines.length;) {
     const colon = start + lowerName.length;
     const end = lines.indexOf('\r', start);
     const isNamed = colon < end && lines[colon] === ':' && lines.slice(start, colon).toLowerCase() === lowerName;

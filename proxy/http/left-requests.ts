@@ -16,7 +16,7 @@ export function keepUnread(writer: SocketWriter): () => Buffer {
   writer.onBroken = (fd) => {
     writer.onBroken = undefined;
     try {
-      for (let total = 0; total < bytesMax; ) {
+      for (let total = 0; total < bytesMax;) {
         const chunk = Buffer.allocUnsafe(chunkBytes);
         const bytes = readSync(fd, chunk);
         if (bytes === 0) return;

@@ -7,8 +7,7 @@ import type { InstanceEntry } from './selection.ts';
 
 /** A node or an instance at an address. */
 export type Occupant =
-  | { readonly kind: 'instance'; readonly member: InstanceEntry }
-  | { readonly kind: 'node'; readonly node: Node };
+  { readonly kind: 'instance'; readonly member: InstanceEntry } | { readonly kind: 'node'; readonly node: Node };
 
 export class AddressIndex {
   /** By the octets of the address. Most addresses have a single occupant, which needs no set. */

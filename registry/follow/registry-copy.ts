@@ -321,7 +321,7 @@ function placeOf(endpoint: string): string {
 }
 
 function* linesOf(bytes: Buffer): Generator<string, undefined> {
-  for (let start = 0; start < bytes.length; ) {
+  for (let start = 0; start < bytes.length;) {
     const end = bytes.indexOf(10, start);
     yield bytes.toString('utf8', start, end === -1 ? bytes.length : end);
     if (end === -1) return undefined;

@@ -34,7 +34,7 @@ export function bytesOf({ requestDeleteRange, requestPut, requestRange }: Reques
 export async function sendAll({ call, service }: StoreAccess, operations: readonly RequestOp[]): Promise<ResponseOp[]> {
   const responses: ResponseOp[] = [];
   let countMax: number = requestLimits.operations;
-  for (let start = 0; start < operations.length; ) {
+  for (let start = 0; start < operations.length;) {
     let bytes = 0;
     const success = operations.slice(start, start + countMax).filter((operation, at) => {
       bytes += bytesOf(operation);
@@ -66,7 +66,7 @@ export async function historiesOf(access: StoreAccess, keys: readonly Buffer[]):
 export async function historiesBelow({ call, service }: StoreAccess, tree: string): Promise<Map<string, KeptHistory>> {
   const rows: { readonly key: string; readonly modRevision: number }[] = [];
   const { key: first, rangeEnd } = prefixRange(tree);
-  for (let key = first; ; ) {
+  for (let key = first; ;) {
     const request = RangeRequest.create({ key, rangeEnd, keysOnly: true, limit: namesPerCall });
     const { kvs, more } = await service.range(request, call());
     for (const kv of kvs) rows.push({ key: kv.key.toString(), modRevision: kv.modRevision });

@@ -6,8 +6,7 @@ import { compareSync, hashSync } from 'bcryptjs';
 import { assert } from '../../common/runtime/assert.ts';
 
 export type PasswordRequest =
-  | { readonly password: string; readonly cost: number }
-  | { readonly password: string; readonly hashed: string };
+  { readonly password: string; readonly cost: number } | { readonly password: string; readonly hashed: string };
 
 /** The hash, or whether the password matches. */
 export type PasswordReply = string | boolean;

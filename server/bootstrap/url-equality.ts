@@ -17,8 +17,7 @@ const retryMs = 1_000;
 
 /** `reason` has etcd's message. */
 export type UrlComparison =
-  | { readonly equal: true }
-  | { readonly equal: false; readonly reason: string; readonly isUnresolved?: true };
+  { readonly equal: true } | { readonly equal: false; readonly reason: string; readonly isUnresolved?: true };
 
 const equal: UrlComparison = { equal: true };
 

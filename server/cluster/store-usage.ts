@@ -103,7 +103,7 @@ export class StoreUsage implements Limit {
 
   async #eachKey(visit: (record: KeyRecord) => void): Promise<void> {
     const { clock, store } = this.#options;
-    for (let start: string | undefined = ''; start !== undefined; ) {
+    for (let start: string | undefined = ''; start !== undefined;) {
       const rest = { start, end: null, single: false };
       let looked = 0;
       start = undefined;

@@ -102,7 +102,7 @@ export class Compactor {
     const { keys, rows } = this.#store;
     let rowsLeft = rowsPerTurn;
     let key = from;
-    for (let looked = 0; looked < keysPerTurn; ) {
+    for (let looked = 0; looked < keysPerTurn;) {
       const block = keys.blockFrom(key);
       if (block.length === 0) return null;
       for (const record of block) {

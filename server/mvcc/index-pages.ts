@@ -113,7 +113,7 @@ export class IndexPages {
         for (const { key, value } of pages) {
           read = decodeIndexPageKey(key);
           sources.push(key);
-          for (const page = new IndexPageReader(value); page.next(); ) {
+          for (const page = new IndexPageReader(value); page.next();) {
             if (has(page)) merged.add(page);
             else this.#drop();
           }

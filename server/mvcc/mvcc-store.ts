@@ -202,7 +202,7 @@ export class MvccStore {
   /** Like `deleteRange`, for the keys with this lease if one is given. Each step looks at `keysMax` keys. */
   *deleteInSteps(range: KeyRange, keysMax: number, lease?: bigint): Generator<Deleted[]> {
     this.counts.deletes++;
-    for (let start: string | undefined = range.start; start !== undefined; ) {
+    for (let start: string | undefined = range.start; start !== undefined;) {
       const [rest, found] = [{ ...range, start }, [] as KeyRecord[]];
       let looked = 0;
       start = undefined;

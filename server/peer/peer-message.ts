@@ -73,14 +73,7 @@ export interface Answer {
 }
 
 export type DriverMessage =
-  | ProposalMessage
-  | ProposalDone
-  | ProposalFailed
-  | KeepAlive
-  | KeepAliveDone
-  | KeepAliveFailed
-  | Question
-  | Answer;
+  ProposalMessage | ProposalDone | ProposalFailed | KeepAlive | KeepAliveDone | KeepAliveFailed | Question | Answer;
 
 export type PeerMessage = Message | DriverMessage;
 

@@ -48,7 +48,7 @@ export function withoutAnswer({ index }: Pick<ForwardedResult, 'index'>): Forwar
 
 /** Splits the results, in order; a part exceeds `bytesMax` only if it has a single result. */
 export function* inParts(results: readonly ForwardedResult[], bytesMax = resultsBytesMax): Generator<ForwardedResults> {
-  for (let first = 0; first < results.length; ) {
+  for (let first = 0; first < results.length;) {
     let end = first + 1;
     let bytes = results[first]!.response.length;
     while (end < results.length && bytes + results[end]!.response.length <= bytesMax) {

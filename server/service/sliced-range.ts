@@ -180,7 +180,7 @@ async function sortInSlices<T>(items: readonly T[], options: SortOptions<T>): Pr
   const left = await sortInSlices(items.slice(0, middle), options);
   const right = await sortInSlices(items.slice(middle), options);
   const merged: T[] = [];
-  for (let [l, r] = [0, 0]; merged.length < wanted; ) {
+  for (let [l, r] = [0, 0]; merged.length < wanted;) {
     const takesLeft = r === right.length || (l < left.length && compare(left[l]!, right[r]!) <= 0);
     if (merged.push(takesLeft ? left[l++]! : right[r++]!) % mergedAtOnceMax === 0) await pause();
   }

@@ -148,7 +148,7 @@ class SnapshotCall {
 
   async #send(spool: Spool, bytes: number): Promise<void> {
     const hash = createHash('sha256');
-    for (let at = 0; at < bytes; ) {
+    for (let at = 0; at < bytes;) {
       const chunk = await spool.read(at, Math.min(readBytes, bytes - at));
       hash.update(chunk);
       for (let from = 0; from < chunk.length; from += blobBytes) {

@@ -25,14 +25,14 @@ export async function openSpoolFile(directory: string): Promise<Spool> {
   }
   return {
     async write(position, bytes) {
-      for (let done = 0; done < bytes.length; ) {
+      for (let done = 0; done < bytes.length;) {
         const { bytesWritten } = await handle.write(bytes, done, bytes.length - done, position + done);
         done += bytesWritten;
       }
     },
     async read(position, length) {
       const bytes = Buffer.allocUnsafeSlow(length);
-      for (let done = 0; done < length; ) {
+      for (let done = 0; done < length;) {
         const { bytesRead } = await handle.read(bytes, done, length - done, position + done);
         if (bytesRead === 0) throw new Error(`${file} ends at byte ${position + done}`);
         done += bytesRead;

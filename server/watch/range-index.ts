@@ -73,7 +73,7 @@ class RangeTree<T extends Indexed> {
   }
 
   visit(key: string, visit: (item: T) => void, from = 0, to = this.items.length): void {
-    for (let start = from; start < to; ) {
+    for (let start = from; start < to;) {
       const root = (start + to) >> 1;
       const furthest = this.#furthest[root]!;
       if (furthest !== null && furthest <= key) return;

@@ -120,7 +120,7 @@ export class Collection<T> {
     const { signal } = this.#task;
     await verify(this.#task.signal);
     const objects = new Objects(resource);
-    for (let next = ''; ; ) {
+    for (let next = ''; ;) {
       const path = `${this.#path}&limit=${pageObjects}&continue=${encodeURIComponent(next)}`;
       const { items, metadata } = expected(page, await api.get(path, signal), 'a list');
       for (const object of items ?? []) objects.set(object);

@@ -248,7 +248,7 @@ export class FrameClient {
  * is copied once.
  */
 function gather(stream: OpenStream, source: Buffer, start: number, end: number): number {
-  for (let at = start; ; ) {
+  for (let at = start; ;) {
     const bytes = stream.gathering!;
     const taken = source.copy(bytes, stream.gathered, at, end);
     at += taken;

@@ -22,7 +22,7 @@ export function countWatch(source: Buffer, start: number, end: number, count: Wa
   count.created = false;
   count.canceled = false;
   count.events = 0;
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     const field = source[at++]!;
     // Everything in a WatchResponse that is not length-delimited is a varint, and so is a length.
     let number = 0;

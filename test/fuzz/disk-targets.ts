@@ -82,7 +82,7 @@ function readLog(input: Buffer): void {
 /** Gives every record the correct checksum, so that its content is read. */
 function resealed(input: Buffer): Buffer {
   const bytes = Buffer.from(input);
-  for (let at = 0; at + recordHeaderBytes <= bytes.length; ) {
+  for (let at = 0; at + recordHeaderBytes <= bytes.length;) {
     const end = at + recordHeaderBytes + bytes.readUInt32BE(at + 4);
     // Type 0 is not a record, but reserved space.
     if (end > bytes.length || bytes[at + 8] === 0) break;

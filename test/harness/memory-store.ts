@@ -145,7 +145,7 @@ export class MemoryStore implements KeyValueStore {
 /** Divides the batches among several logs, each of which keeps only its beginning, or nothing. */
 function survivors<T>(batches: readonly T[], random: Random): T[] {
   const kept: T[] = [];
-  for (let start = 0; start < batches.length; ) {
+  for (let start = 0; start < batches.length;) {
     const length = 1 + random.below(batches.length - start);
     kept.push(...batches.slice(start, start + random.below(length + 1)));
     start += length;

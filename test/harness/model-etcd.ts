@@ -218,7 +218,7 @@ export class ModelEtcd {
     const size = request.fragment ? this.fragmentEvents : Number.POSITIVE_INFINITY;
     const wanted = this.model.watch(request, watch.nextRevision);
     watch.nextRevision = Math.max(watch.nextRevision, this.revision + 1);
-    for (let start = 0; start < wanted.length; ) {
+    for (let start = 0; start < wanted.length;) {
       const events = wanted.slice(start, Math.min(wanted.length, start + size));
       start += events.length;
       this.#answer(stream, { watchId: id, events, fragment: start < wanted.length });

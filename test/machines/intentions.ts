@@ -91,7 +91,7 @@ export function keepsIntentions(step: Step, { engine, firewall, furtherWays = []
 
   /** Only allowed callers may need time. Verdicts that admit anybody else are returned at once. */
   async function settled(site: Site, expected: Verdicts): Promise<Verdicts> {
-    for (const endMs = Date.now() + recoveryMs; ; ) {
+    for (const endMs = Date.now() + recoveryMs; ;) {
       const seen = await verdicts(site);
       const isOpen = Object.entries(seen).some(([name, ways]) => ways.some((way) => !expected[name]!.includes(way)));
       if (isOpen || isDeepStrictEqual(seen, expected) || Date.now() > endMs) return seen;

@@ -35,7 +35,7 @@ async function startAgent(t, endpoint, node, ...flags) {
 }
 
 async function fill({ call }) {
-  for (let at = 0; (await call('PUT', `kv/uploads/${at}`, Buffer.alloc(200_000))).status === 200; ) at++;
+  for (let at = 0; (await call('PUT', `kv/uploads/${at}`, Buffer.alloc(200_000))).status === 200;) at++;
 }
 
 /** Leaves the store full. `a` follows everything, and `c` only what it uses. */

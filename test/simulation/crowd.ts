@@ -90,7 +90,7 @@ export class Crowd {
   }
 
   async #leader(): Promise<SimMember> {
-    for (const untilMs = this.#clock.monotonicMs() + returnMsMax; this.#clock.monotonicMs() < untilMs; ) {
+    for (const untilMs = this.#clock.monotonicMs() + returnMsMax; this.#clock.monotonicMs() < untilMs;) {
       await this.#sleep(lookMs);
       const leader = this.#parts.cluster.present.find(({ node }) => node?.replica.isLeading);
       if (leader !== undefined) return leader;

@@ -38,15 +38,7 @@ export interface FaultOptions {
 }
 
 export type CallKind =
-  | 'put'
-  | 'delete'
-  | 'read'
-  | 'readSerializable'
-  | 'txn'
-  | 'compact'
-  | 'grant'
-  | 'keepAlive'
-  | 'revoke';
+  'put' | 'delete' | 'read' | 'readSerializable' | 'txn' | 'compact' | 'grant' | 'keepAlive' | 'revoke';
 
 const usualCalls: Readonly<Record<CallKind, number>> = {
   put: 30,

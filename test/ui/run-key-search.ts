@@ -27,7 +27,7 @@ async function timed(work: () => Promise<unknown>): Promise<number> {
 }
 
 async function readAll(url: string): Promise<void> {
-  for (let after = ''; after !== undefined; ) {
+  for (let after = ''; after !== undefined;) {
     const response = await fetch(`${url}prefix=${entriesFolder}&after=${after}`);
     if (!response.ok) throw new Error(await response.text());
     after = (await response.json()).next;

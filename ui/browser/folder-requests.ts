@@ -47,7 +47,7 @@ export async function review(folder: string, wish: Wish, signal: AbortSignal): P
 
 async function folderKeys(folder: string, needsValues: boolean, signal: AbortSignal): Promise<readonly FolderKey[]> {
   const keys: FolderKey[] = [];
-  for (let after: string | undefined = ''; after !== undefined; ) {
+  for (let after: string | undefined = ''; after !== undefined;) {
     signal.throwIfAborted();
     const part: Part<FolderKey> = await askInTime(
       `data/keys/folder?prefix=${folder}&values=${needsValues}&after=${after}`,

@@ -240,7 +240,7 @@ class PrefixMirror implements Mirror {
       for (const kv of copies) kvs.push(kv);
     };
     add(first);
-    for (let page = first; page.more && page.kvs.length > 0 && generation === this.#generation; ) {
+    for (let page = first; page.more && page.kvs.length > 0 && generation === this.#generation;) {
       // Continue after the last key: its successor in byte order is the key itself plus a zero
       // byte.
       page = await this.#readPage(Buffer.concat([page.kvs.at(-1)!.key, Buffer.of(0)]), header.revision);

@@ -113,7 +113,7 @@ export function receiveParcels(library: CLibrary, socket: number): Parcel[] {
 function receiveAll(messages: UnixMessages, socket: number): UnixMessage[] {
   const all: UnixMessage[] = [];
   try {
-    for (let next = messages.receive(socket, dataOctetsMax); next.data.length > 0; ) {
+    for (let next = messages.receive(socket, dataOctetsMax); next.data.length > 0;) {
       all.push(next);
       next = messages.receive(socket, dataOctetsMax);
     }

@@ -35,7 +35,7 @@ const requestCodec: Codec<HealthCheckRequest> = {
   },
   read(source, start, end) {
     let service = '';
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       const tag = w.readLength(source, at, end, requestName);
       at = w.position;
       if (tag === 10) {
@@ -58,7 +58,7 @@ const responseCodec: Codec<HealthCheckResponse> = {
   },
   read(source, start, end) {
     let status = 0;
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       const tag = w.readLength(source, at, end, responseName);
       at = w.position;
       if (tag === 8) {

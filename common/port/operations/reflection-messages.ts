@@ -37,7 +37,7 @@ export const reflectionRequest: Codec<ReflectionRequest> = {
   read(source, start, end) {
     let host = '';
     let question: ReflectionQuestion = { kind: 'none' };
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       const tag = w.readLength(source, at, end, requestName);
       const field = fields[tag];
       if (field === undefined) at = w.skip(source, w.position, end, tag, requestName);

@@ -120,7 +120,7 @@ export class FairShare implements Limit {
   /** Follows the largest branch for as long as it holds most of what its parent holds. */
   largestHolder(depthMax: number = Number.POSITIVE_INFINITY): string | undefined {
     const names: string[] = [];
-    for (let parent = this.#root; parent.branches !== undefined && parent.branches.size > 0; ) {
+    for (let parent = this.#root; parent.branches !== undefined && parent.branches.size > 0;) {
       const [name, branch] = largestOf(parent)!;
       if (names.length === depthMax || (names.length > 0 && 2 * branch.held <= parent.held)) break;
       names.push(name);

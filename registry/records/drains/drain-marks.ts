@@ -20,9 +20,7 @@ import {
 
 /** An instance by its key in latin1, a node by its name, or a process as `processOf` names it. */
 export type DrainTarget =
-  | { readonly key: string }
-  | { readonly node: string }
-  | { readonly process: string; readonly isOfImport: boolean };
+  { readonly key: string } | { readonly node: string } | { readonly process: string; readonly isOfImport: boolean };
 
 export class DrainMarks {
   /** Increases when the mark of an instance is set or taken back. */

@@ -83,7 +83,7 @@ function serving(t: ExecutionContext) {
   };
   /** Like Go's lock: resolves with the time at which the holder gives up. */
   const monitor = async (key: string, retries: number): Promise<number> => {
-    for (let [index, left] = [0, retries]; ; ) {
+    for (let [index, left] = [0, retries]; ;) {
       const answer = await get(key, { consistent: '', index: String(index) }).catch(() => undefined);
       if (answer === undefined ? left-- === 0 : answer.entries[0]?.holder === undefined) return clock.monotonicMs();
       if (answer === undefined) await sleep(clock, 1_000);

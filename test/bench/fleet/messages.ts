@@ -21,7 +21,7 @@ export class MessageCutter {
     }
     const source = this.#parts.length === 0 ? data : Buffer.concat([...this.#parts.splice(0), data]);
     this.#missingBytes = 0;
-    for (let at = 0; at < source.length; ) {
+    for (let at = 0; at < source.length;) {
       const end = at + headBytes + (source.length - at < headBytes ? 0 : source.readUInt32BE(at + 1));
       if (end > source.length) {
         this.#parts.push(Buffer.from(source.subarray(at)));

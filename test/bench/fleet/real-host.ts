@@ -127,7 +127,7 @@ export class RealHost {
 
   /** Reports every answer to blocking queries for the service, until the run ends. */
   async follow(service: number, onAnswer: (instances: readonly Listed[]) => void): Promise<void> {
-    for (let index = '0'; !this.#isClosed; ) {
+    for (let index = '0'; !this.#isClosed;) {
       const path = `health/service/${serviceName(service)}?index=${index}&wait=${blockingWait}`;
       const answer = await this.#call('GET', path).catch(() => pause(retryMs));
       if (answer === undefined) continue;

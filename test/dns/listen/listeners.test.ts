@@ -57,7 +57,7 @@ async function openTcp(t: ExecutionContext, port: number, host = '127.0.0.1') {
   const messages = (): DecodedMessage[] => {
     const found: DecodedMessage[] = [];
     const octets = Buffer.concat(chunks);
-    for (let at = 0; at + 2 <= octets.length; ) {
+    for (let at = 0; at + 2 <= octets.length;) {
       const end = at + 2 + octets.readUInt16BE(at);
       if (end > octets.length) break;
       found.push(decodeMessage(octets.subarray(at + 2, end)));

@@ -70,7 +70,7 @@ async function run(name: string, total: number, window: number, bytes: number): 
   const data = Buffer.alloc(bytes, 1);
   const before = two.received.count;
   const startMs = realClock.monotonicMs();
-  for (let sent = 0; two.received.count - before < total; ) {
+  for (let sent = 0; two.received.count - before < total;) {
     while (sent < total && sent - (two.received.count - before) < window) {
       sent++;
       one.transport.send(2n, bytes === 0 ? heartbeat(sent) : append1(sent, data));

@@ -192,7 +192,7 @@ export class Film {
 
   /** Disks write and state machines apply, unless they are held. */
   private flow(): void {
-    for (let busy = true; busy; ) {
+    for (let busy = true; busy;) {
       busy = false;
       for (const member of this.sim.members.values()) {
         while (member.isUp && member.writes.length > 0 && !this.holds.has(`${member.id} ${'disk' satisfies Hold}`)) {

@@ -64,7 +64,7 @@ export function verdict({ host, nowMs, shown, trusted }: Verification): string |
   const [leaf, ...others] = parse(shown);
   const isInTime = ({ startMs, endMs }: Parsed): boolean => startMs <= nowMs && nowMs < endMs;
   const chain = [leaf!];
-  for (let isAnchored = false; !isAnchored; ) {
+  for (let isAnchored = false; !isAnchored;) {
     // Trusted certificates go first, and among them one that is valid now.
     const anchors = parse(trusted).filter((each) => isIssuer(each, chain.at(-1)!));
     const next =

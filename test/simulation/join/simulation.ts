@@ -277,7 +277,7 @@ class JoinRun implements World {
   }
 
   async #until(problems: () => Promise<readonly string[]>): Promise<void> {
-    for (const endMs = this.timeline.nowMs + healingMs; ; ) {
+    for (const endMs = this.timeline.nowMs + healingMs; ;) {
       await this.#sleep(5_000);
       const found = await problems();
       if (found.length === 0) return;

@@ -119,7 +119,7 @@ export class Endpoint {
   }
 
   async #read(bytes: number): Promise<void> {
-    for (let left = bytes; left > 0; ) {
+    for (let left = bytes; left > 0;) {
       await this.#until(() => {
         if (this.#unread.length === 0) this.#unread = this.#socket!.read() ?? this.#unread;
         return this.#unread.length > 0 || this.#hasEnded;

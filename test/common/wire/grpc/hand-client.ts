@@ -163,7 +163,7 @@ export class HandClient {
 
 function splitMessages(body: Buffer): string[] {
   const messages: string[] = [];
-  for (let at = 0; at + 5 <= body.length; ) {
+  for (let at = 0; at + 5 <= body.length;) {
     const end = at + 5 + body.readUInt32BE(at + 1);
     messages.push(body.toString('utf8', at + 5, end));
     at = end;

@@ -118,7 +118,7 @@ export class HandPeer {
   /** The frames written since the last call. */
   take(): Frame[] {
     const written = [this.#output];
-    for (let pieces = this.connection.sender.takeOutput(); pieces.length > 0; ) {
+    for (let pieces = this.connection.sender.takeOutput(); pieces.length > 0;) {
       written.push(...pieces);
       pieces = this.connection.sender.takeOutput();
     }

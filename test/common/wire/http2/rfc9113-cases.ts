@@ -24,9 +24,7 @@ import { type Begin, messageFields, type Role, responseFields } from './played-p
  * normal response.
  */
 export type Outcome =
-  | { readonly goaway: ErrorCode }
-  | { readonly reset: ErrorCode }
-  | { readonly answer: readonly string[] };
+  { readonly goaway: ErrorCode } | { readonly reset: ErrorCode } | { readonly answer: readonly string[] };
 
 export interface RfcCase {
   /** Numbers in rfc-requirements.ts. */

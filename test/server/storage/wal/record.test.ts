@@ -42,7 +42,7 @@ test('every kind of record survives a round trip', (t) => {
   const bytes = encoded(records);
   const found: LogRecord[] = [];
   const ends: boolean[] = [];
-  for (let offset = 0; offset < bytes.length; ) {
+  for (let offset = 0; offset < bytes.length;) {
     const frame = readFrame(bytes, offset, 3)!;
     t.is(frame.group, 5);
     found.push(decodeRecord(frame));

@@ -58,7 +58,7 @@ export function lock(program: Program, { key, session }: { readonly key: string;
   return {
     key,
     async acquire() {
-      for (let index = 0; ; ) {
+      for (let index = 0; ;) {
         const found = await read(program, `${path}${waitTime}`, index);
         if (found.pairs === undefined) return false;
         const holder = found.pairs[0]?.Session;
@@ -100,7 +100,7 @@ export function semaphore(
     async acquire() {
       const entered = await program.ask('PUT', `kv/${key}?acquire=${session}&flags=${semaphoreFlags}`);
       if (entered.status !== 200 || !JSON.parse(entered.text)) return false;
-      for (let index = 0; ; ) {
+      for (let index = 0; ;) {
         const found = await read(program, `${path}${waitTime}`, index);
         if (found.pairs === undefined) return false;
         const holders = liveHoldersIn(found.pairs);
@@ -133,7 +133,7 @@ export function semaphore(
 
 function monitorOf(program: Program, path: string, isHeld: (pairs: readonly Pair[]) => boolean): Claim['monitor'] {
   return async (retries, isWanted) => {
-    for (let [index, retriesLeft] = [0, retries]; isWanted(); ) {
+    for (let [index, retriesLeft] = [0, retries]; isWanted();) {
       const found = await read(program, `${path}consistent`, index);
       if (found.pairs !== undefined) {
         if (!isHeld(found.pairs)) break;
