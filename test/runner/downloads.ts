@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { type Architecture, Parts } from '../../deploy/package/parts.ts';
 import { keycloakHome, keycloakTools } from '../access/sign-on/keycloak-download.ts';
 import { examples, offlinePackages } from '../docs/example-packages.ts';
-import { debianRoot, offlineNpm, windowsNode } from '../harness/download-cache.ts';
+import { debianRoot, offlineNpm, windowsNode, wineSystem } from '../harness/download-cache.ts';
 import { pathOf } from '../harness/installed.ts';
 import { buildRelease, lastRelease, releaseWithoutAuth } from '../harness/releases.ts';
 import { imageOf, olderPackage } from '../machines/image.ts';
@@ -54,7 +54,8 @@ const downloads: readonly Download[] = [
   row("npm's packages", /^smoke\/(packages|install)$/, true, offlineNpm),
   row('the last release', /^(?:upgrade\/rolling|intentions\/calls-via)/, hasHistory, () => buildRelease(lastRelease)),
   row('the release 0.1.0', /^cluster\/older-member$/, hasHistory, () => buildRelease(releaseWithoutAuth)),
-  row('Node.js for Windows', /^smoke\/windows$/, pathOf('wine') !== undefined, windowsNode),
+  row('Node.js for Windows', /^smoke\/windows$/, hasGuests, windowsNode),
+  row('Wine', /^smoke\/windows$/, hasGuests, wineSystem),
   row('a Debian for one container', /^smoke\/booted-(debian|guard)$/, hasContainers, () => debianRoot('host')),
   row('a Debian for a fleet', /^smoke\/booted-(fleet|image)$/, hasContainers, () => debianRoot('fleet')),
   row(

@@ -2,22 +2,26 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { windowsNode } from '../harness/download-cache.ts';
+import { windowsNode, wineSystem } from '../harness/download-cache.ts';
 import { eventually } from '../harness/eventually.ts';
 import { missingTools } from '../harness/installed.ts';
 import { IsolatedMachine, missingIsolation } from '../harness/isolated-machine.ts';
 import { rollcallBin, temporaryDirectory } from '../harness/rollcall.ts';
 import { testUnless } from '../harness/tools.ts';
+import { missingBuilder } from './build-packages.ts';
 
-const test = testUnless(missingTools('wine') ?? missingIsolation('dig', 'curl'));
+const test = testUnless(missingBuilder ?? missingTools('mmdebstrap') ?? missingIsolation('dig', 'curl'));
 
 test('a host on Windows joins, serves DNS and the proxy, and keeps its services through a crash', async (t) => {
   t.timeout(900_000);
   const [home, machine] = [temporaryDirectory(t), await IsolatedMachine.create(t)];
   const node = await windowsNode();
+  // Only these programs see the other system.
+  const withWine = ['unshare', '--mount', 'sh', '-c', 'mount --bind "$0" /usr && exec "$@"', await wineSystem()];
+  const loader = [...withWine, '/usr/lib/wine/wine64'];
   const wine = { WINEPREFIX: join(home, 'wine'), WINEDEBUG: '-all', WINEDLLOVERRIDES: 'mscoree,mshtml=' };
-  t.teardown(async () => void (await machine.run(['wineserver', '--kill'], wine)));
-  t.like(await machine.start(['wine', 'winecfg', '-v', 'win10'], wine).ended, { code: 0 });
+  t.teardown(async () => void (await machine.run([...withWine, '/usr/lib/wine/wineserver', '--kill'], wine)));
+  t.like(await machine.start([...loader, 'winecfg', '-v', 'win10'], wine).ended, { code: 0 });
 
   const core = machine.start([rollcallBin, 'server', '--init', '--address=127.0.0.11', `--data-dir=${home}/core`]);
   await core.waitFor('ready');
@@ -27,7 +31,7 @@ test('a host on Windows joins, serves DNS and the proxy, and keeps its services 
   const startHost = async () => {
     writeFileSync(log, '');
     // Under Wine, Node.js cannot write to a pipe of Linux.
-    const program = ['sh', '-c', 'exec "$@" </dev/null >"$0" 2>&1', log, 'wine', node];
+    const program = ['sh', '-c', 'exec "$@" </dev/null >"$0" 2>&1', log, ...loader, node];
     const host = machine.start(
       [...program, rollcallBin, 'host', '--node=windows', '--data-dir=C:\\rollcall', ...flags],
       wine,
