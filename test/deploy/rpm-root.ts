@@ -29,7 +29,8 @@ export class RpmRoot {
     const programs = names.map((name) => pathOf(name)!);
     const libraries = new Set((await execute('ldd', programs)).stdout.match(/\/\S+(?= \(0x)/g));
     for (const [index, program] of programs.entries()) cpSync(realpathSync(program), this.at(`bin/${names[index]}`));
-    for (const library of libraries) cpSync(realpathSync(library), this.at(library));
+    // Only the cache tells the loader of libraries outside the usual directories.
+    for (const file of [...libraries, '/etc/ld.so.cache']) cpSync(realpathSync(file), this.at(file));
   }
 
   at(path: string): string {
