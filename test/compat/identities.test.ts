@@ -143,7 +143,10 @@ withTools('etcd', 'openssl')('a certificate names the same user as in etcd, what
     certificate: new X509Certificate(authority.certificate),
     key: createPrivateKey(authority.key),
   };
-  const server = issueCertificate({ ...validity, names: ['127.0.0.1'], usages: ['server', 'client'] }, issuer);
+  const server = issueCertificate(
+    { ...validity, names: ['127.0.0.1', 'localhost'], usages: ['server', 'client'] },
+    issuer,
+  );
   const ca = file('ca.pem', authority.certificate);
   const caKey = file('ca.key', authority.key);
   const ports = await freePorts(2);

@@ -117,9 +117,7 @@ withTools(
 
 withOpenssl('grpc-js calls and watches with TLS and a client certificate, and is refused without one', async (t) => {
   const member = await startSecureMember(t);
-  const { ca, client } = member;
-  // grpc-js gives the host to TLS as the server's name, and Node.js refuses an IP address there.
-  const address = member.address.replace('127.0.0.1', 'localhost');
+  const { address, ca, client } = member;
   const trust = { ca: readFileSync(ca) };
   const own = { cert: readFileSync(client.cert), key: readFileSync(client.key) };
   const calls = grpcCalls(t, address, { ...trust, ...own });

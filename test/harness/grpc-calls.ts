@@ -34,7 +34,9 @@ export function grpcCalls(
     credentials === undefined
       ? grpc.credentials.createInsecure()
       : grpc.credentials.createSsl(credentials.ca, credentials.key, credentials.cert);
-  const client = new grpc.Client(address, security, {
+  // grpc-js gives the host to TLS as the server's name, and Node.js refuses an IP address there.
+  const target = credentials === undefined ? address : address.replace('127.0.0.1', 'localhost');
+  const client = new grpc.Client(target, security, {
     'grpc.max_receive_message_length': -1,
     'grpc.max_send_message_length': -1,
   });
