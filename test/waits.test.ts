@@ -1,5 +1,5 @@
 // Rules for the way tests wait: every wait for an event has a deadline, and listens before it acts.
-// `harness/next-event.ts` has the waits that follow them.
+// `harness/next-event.ts` has the waits that follow them. A stream stays open until its test ends it.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,6 +21,12 @@ const bareForms = [
 ];
 
 const bareWaits = (text: string): string[] => bareForms.flatMap((form) => text.match(form) ?? []);
+
+/**
+ * Finds each `fetch` that is to be aborted later, but whose response is dropped. Node.js cancels the
+ * body of such a response at the next garbage collection.
+ */
+const droppedStreams = (text: string): string[] => text.match(/^ *(await|void) fetch\([^;]*\.signal\b/gm) ?? [];
 
 /**
  * Finds each `await nextEvent(emitter, …)` that directly follows another `await`, during which the
@@ -58,6 +64,13 @@ test('no wait for an event begins right after another wait', (t) => {
   t.deepEqual(found, [], 'call nextEvent before the action, and await its result afterwards');
 });
 
+test('no stream is left to the garbage collector', (t) => {
+  const found = files.flatMap((file) =>
+    droppedStreams(readFileSync(join(sources, file), 'utf8')).map((call) => `${file}: ${call}`),
+  );
+  t.deepEqual(found, [], 'keep the response, and cancel its body');
+});
+
 test('the rules for waits tell the forbidden forms from the right ones', (t) => {
   t.is(bareWaits("import { EventEmitter, once } from 'node:events';").length, 1);
   t.is(bareWaits("await new Promise<void>((resolve) => socket.once('connect', resolve));").length, 1);
@@ -66,4 +79,6 @@ test('the rules for waits tell the forbidden forms from the right ones', (t) => 
   t.is(lateWaits("for (const x of xs) await send(x); const [a] = await nextEvent(b.end(), 'response');").length, 1);
   t.deepEqual(lateWaits("const elected = nextEvent(second, 'elected'); await first.resign(); await elected;"), []);
   t.deepEqual(lateWaits("const client = await open(); await nextEvent(client, 'data');"), []);
+  t.is(droppedStreams('await fetch(url, { signal: stop.signal });').length, 1);
+  t.deepEqual(droppedStreams('const response = await fetch(url, { signal: stop.signal });'), []);
 });

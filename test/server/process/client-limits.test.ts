@@ -34,9 +34,8 @@ test('streams and watches of clients that have gone are not counted any more', a
   const keepAlive = grpc.bidi(methods.leaseKeepAlive);
   keepAlive.on('error', () => {}).write(LeaseKeepAliveRequest.create({ id: 1n }));
 
-  const aborted = new AbortController();
   const body = '{"create_request":{"key":"YQ=="}}';
-  await fetch(`http://127.0.0.1:${client}/v3/watch`, { method: 'POST', body, signal: aborted.signal });
+  const overHttp = await fetch(`http://127.0.0.1:${client}/v3/watch`, { method: 'POST', body });
   const webSocket = new WebSocket(`ws://127.0.0.1:${client}/v3/watch`);
   webSocket.onopen = () => webSocket.send(body);
   const socket = connect(client, '127.0.0.1');
@@ -53,7 +52,7 @@ test('streams and watches of clients that have gone are not counted any more', a
   watches[1]!.end();
   watches[1]!.cancel();
   keepAlive.end();
-  aborted.abort();
+  await overHttp.body!.cancel();
   webSocket.close();
   socket.resetAndDestroy();
   await eventually('nothing is counted', async () => (await used()) === '0,0');

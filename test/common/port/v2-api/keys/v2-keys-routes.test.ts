@@ -287,10 +287,9 @@ test('a stopping server ends waits without an event; a disconnecting client ends
   const waiting = await get('/t?wait=true');
   model.stop();
   t.is(await waiting.text(), '');
-  const controller = new AbortController();
-  await fetch(`${url}/t?wait=true`, { signal: controller.signal });
+  const abandoned = await fetch(`${url}/t?wait=true`);
   t.is(model.watches, 1);
-  controller.abort();
+  await abandoned.body!.cancel();
   const deadlineMs = performance.now() + 5_000;
   while (model.watches > 0 && performance.now() < deadlineMs) await new Promise((resolve) => setImmediate(resolve));
   t.is(model.watches, 0);
