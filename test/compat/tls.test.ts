@@ -183,8 +183,9 @@ withOpenssl('npm’s etcd3 puts, watches and keeps a lease with TLS', async (t) 
     certChain: readFileSync(member.client.cert),
     privateKey: readFileSync(member.client.key),
   };
-  // By name, because grpc-js cannot use TLS with an IP address.
-  const etcd = new Etcd3({ hosts: member.url.replace('127.0.0.1', 'localhost'), credentials });
+  // As docs/reference/etcd.md advises, because grpc-js cannot use TLS with an IP address alone.
+  const grpcOptions = { 'grpc.ssl_target_name_override': 'localhost' };
+  const etcd = new Etcd3({ hosts: member.url, credentials, grpcOptions });
   t.teardown(() => etcd.close());
   const watcher = await etcd.watch().prefix('w/').create();
   const seen: string[] = [];
