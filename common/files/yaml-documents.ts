@@ -20,6 +20,8 @@ import { mergeTag, tagged, unknownTag } from './yaml-tags.ts';
 
 const lexemesPerPart = 3;
 const documentsMax = 10_000;
+/** The parser gets only this much of a text that is too large. */
+const sampleCharacters = 16_384;
 
 /** The library's own messages may quote the text. */
 const reasons: Partial<Record<ErrorCode, string>> = {
@@ -51,12 +53,18 @@ export function readYaml(text: string, limits: SizeLimits = documentLimits, budg
 function documentsOf(text: string, limits: SizeLimits, budget: Budget): readonly Document[] {
   const yaml = lateLibraries.yaml();
   const lines = new yaml.LineCounter();
+  const excess = weigh(text, limits, budget);
+  if (excess !== undefined) {
+    // A problem near the start, such as endless nesting, says more than the size.
+    Array.from(tokensOf(text.slice(0, sampleCharacters), lines, limits));
+    throw excess;
+  }
   const lineAt = (offset: number): number => lines.linePos(offset).line;
   const documents: Document[] = [];
   let count = 0;
   // The library's test for repeated keys is quadratic. A `%YAML 1.1` line must not change types.
   const composer = new yaml.Composer({ uniqueKeys: false, schema: 'core', resolveKnownTags: false, merge: false });
-  for (const { contents, errors } of composer.compose(tokensOf(text, lines, limits, budget))) {
+  for (const { contents, errors } of composer.compose(tokensOf(text, lines, limits))) {
     const [error] = errors;
     if (error?.code === 'TAG_RESOLVE_FAILED') throw new FileProblem(unknownTag, lineAt(error.pos[0]));
     if (error !== undefined) {
@@ -71,12 +79,24 @@ function documentsOf(text: string, limits: SizeLimits, budget: Budget): readonly
   return documents;
 }
 
+/** Charges the budget, and returns the problem of a text that is too large. Unlike the parser, the lexer keeps nothing. */
+function weigh(text: string, limits: SizeLimits, budget: Budget): FileProblem | undefined {
+  const yaml = lateLibraries.yaml();
+  let [line, scalars] = [1, 0];
+  for (const lexeme of new yaml.Lexer().lex(text)) {
+    for (let at = lexeme.indexOf('\n'); at >= 0; at = lexeme.indexOf('\n', at + 1)) line++;
+    if (lexeme === yaml.CST.SCALAR && ++scalars > limits.parts) return tooManyParts(line, limits);
+    budget.lexemes -= weightOf(lexeme);
+    if (budget.lexemes < 0) return new FileProblem('has too many names, values and brackets', line);
+  }
+  return undefined;
+}
+
 /** Stops at a limit before the parser has spent memory on the rest. */
-function* tokensOf(text: string, lines: LineCounter, limits: SizeLimits, budget: Budget): Generator<CST.Token> {
+function* tokensOf(text: string, lines: LineCounter, limits: SizeLimits): Generator<CST.Token> {
   const yaml = lateLibraries.yaml();
   const parser = new yaml.Parser(lines.addNewLine);
   lines.addNewLine(0);
-  let scalars = 0;
   for (const lexeme of new yaml.Lexer().lex(text)) {
     for (const token of parser.next(lexeme)) {
       if (token.type === 'error') throw new FileProblem('is not valid YAML: unexpected text', lines.lineStarts.length);
@@ -85,10 +105,6 @@ function* tokensOf(text: string, lines: LineCounter, limits: SizeLimits, budget:
     const line = lines.lineStarts.length;
     const open = parser.stack.at(-1);
     if (parser.stack.length > documentLimits.depth + 2) throw tooDeep(line);
-    if (lexeme === yaml.CST.SCALAR) scalars++;
-    if (scalars > limits.parts) throw tooManyParts(line, limits);
-    budget.lexemes -= weightOf(lexeme);
-    if (budget.lexemes < 0) throw new FileProblem('has too many names, values and brackets', line);
     const isMapping = open?.type === 'block-map' || (open?.type === 'flow-collection' && open.start.source === '{');
     if (isMapping && open.items.length > limits.keysPerMapping + 1) throw tooManyKeys(line, limits);
     if (open !== undefined && 'items' in open && open.items.length > documentLimits.itemsPerList + 1) {

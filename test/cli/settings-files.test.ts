@@ -92,6 +92,15 @@ test('the limits hold for all files together', async (t) => {
   t.regex((await read(`x-a: [${'[[[[[[[[[[]]]]]]]]]],'.repeat(15_000)}]\n`.repeat(2))).problems, /too many names/);
 });
 
+test('a file that is too large is refused with a small heap, and the message has its line', (t) => {
+  const lists = Array.from({ length: 20 }, (_, n) => `x-${n}: [${'[],'.repeat(19_000)}]\n`).join('');
+  const args = ['--max-old-space-size=64', rollcallBin, 'apply', '--dry-run', '-f', '-'];
+  const input = `x-text: |\n  two\n  lines\n${lists}`;
+  const { status, stderr } = spawnSync(process.execPath, args, { input, encoding: 'utf8' });
+  t.regex(stderr, /^standard input:17: has too many names, values and brackets$/m);
+  t.is(status, 1);
+});
+
 test('validate tells settings from definitions, and points the settings of a role to their flags', (t) => {
   const directory = temporaryDirectory(t);
   const validate = (name: string, content: string) => {
