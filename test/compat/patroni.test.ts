@@ -140,5 +140,6 @@ withPatroni('primary.db follows a switchover and a failover, and the replica sta
   await settled(t, nodes, second, 1);
   await second.kill();
   await primaryIs(first);
-  t.is(await first.sql('select pg_is_in_recovery()'), 'f');
+  // Patroni answers /primary with 200 as soon as it has the leader lock, and promotes PostgreSQL afterwards.
+  await eventually('the promotion', async () => (await first.sql('select pg_is_in_recovery()')) === 'f');
 });
