@@ -66,7 +66,7 @@ spec:
             - name: NAMESPACE
               valueFrom:
                 fieldRef: { fieldPath: metadata.namespace }
-          image: "rollcall:0.7.0"
+          image: "rollcall:0.8.0"
           imagePullPolicy: IfNotPresent
           resources:
             requests:
@@ -192,7 +192,7 @@ spec:
           readinessProbe:
             httpGet: { path: /readyz, port: client, scheme: HTTPS }
             timeoutSeconds: 5
-          image: "rollcall:0.7.0"
+          image: "rollcall:0.8.0"
           imagePullPolicy: IfNotPresent
           resources:
             requests:

@@ -88,7 +88,7 @@ spec:
             - name: NAMESPACE
               valueFrom:
                 fieldRef: { fieldPath: metadata.namespace }
-          image: "rollcall:0.7.0"
+          image: "rollcall:0.8.0"
           imagePullPolicy: IfNotPresent
           resources:
             requests:

@@ -45,7 +45,7 @@ spec:
       initContainers:
         # Kubernetes creates the directory as root.
         - name: owner
-          image: "rollcall:0.7.0"
+          image: "rollcall:0.8.0"
           imagePullPolicy: IfNotPresent
           command: [node, -e]
           args: ["fs.chownSync('/var/lib/rollcall', 10001, 10001)"]
@@ -113,7 +113,7 @@ spec:
           readinessProbe:
             httpGet: { path: /readyz, port: dns-metrics }
             timeoutSeconds: 5
-          image: "rollcall:0.7.0"
+          image: "rollcall:0.8.0"
           imagePullPolicy: IfNotPresent
           resources:
             requests:

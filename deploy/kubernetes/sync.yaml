@@ -119,7 +119,7 @@ spec:
           readinessProbe:
             httpGet: { path: /readyz, port: metrics }
             timeoutSeconds: 5
-          image: "rollcall:0.7.0"
+          image: "rollcall:0.8.0"
           imagePullPolicy: IfNotPresent
           resources:
             requests:

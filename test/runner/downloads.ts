@@ -8,7 +8,7 @@ import { keycloakHome, keycloakTools } from '../access/sign-on/keycloak-download
 import { examples, offlinePackages } from '../docs/example-packages.ts';
 import { debianRoot, offlineNpm, windowsNode, wineSystem } from '../harness/download-cache.ts';
 import { pathOf } from '../harness/installed.ts';
-import { buildRelease, lastRelease, releaseWithoutAuth } from '../harness/releases.ts';
+import { buildRelease, lastRelease, releaseWithOldSetup, releaseWithoutAuth } from '../harness/releases.ts';
 import { imageOf, olderPackage } from '../machines/image.ts';
 import { debian12, debian13, debian14, likeRhel } from '../machines/recipes.ts';
 import { buildTools, commandOf, type XdsProgram } from '../proxy/xds/programs.ts';
@@ -52,14 +52,15 @@ const downloads: readonly Download[] = [
   ),
   row('the parts for arm64', /^machines\/arm64$/, builds, () => packageParts('arm64')),
   row("npm's packages", /^smoke\/(packages|install)$/, true, offlineNpm),
-  row('the last release', /^(?:upgrade\/rolling|intentions\/calls-via)/, hasHistory, () => buildRelease(lastRelease)),
+  row('the last release', /^upgrade\/rolling/, hasHistory, () => buildRelease(lastRelease)),
+  row('release 0.6.0', /^intentions\/calls-via/, hasHistory, () => buildRelease(releaseWithOldSetup)),
   row('the release 0.1.0', /^cluster\/older-member$/, hasHistory, () => buildRelease(releaseWithoutAuth)),
   row('Node.js for Windows', /^smoke\/windows$/, hasGuests, windowsNode),
   row('Wine', /^smoke\/windows$/, hasGuests, wineSystem),
   row('a Debian for one container', /^smoke\/booted-(debian|guard)$/, hasContainers, () => debianRoot('host')),
   row('a Debian for a fleet', /^smoke\/booted-(fleet|image)$/, hasContainers, () => debianRoot('fleet')),
   row(
-    'the package of the last release',
+    'the package of 0.6.0',
     /^(machines\/(debian-1[23]|like-rhel|repository)|smoke\/booted-fleet)/,
     hasGuests || hasContainers,
     olderPackage,
