@@ -13,6 +13,7 @@ import { sleep } from '../../common/runtime/wait.ts';
 import { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';
 import { instanceKey, nodeKey, rollcallLayout } from '../../registry/records/layouts/key-layout.ts';
+import { zeroSharesText } from '../../registry/records/routing/split.ts';
 import { Refusal } from '../refusal.ts';
 import { callerOf } from '../requests/caller.ts';
 import { answerTo, type CatalogRead, catalogReads, serviceNamesIn, unchangedTest } from '../requests/catalog-reads.ts';
@@ -115,9 +116,9 @@ export function addCatalogRoutes(
         pretty,
       ]);
       let view = caller.view();
-      const keyOf = ({ chosen, datacenter: place, name: meant }: ReadState): string => {
+      const keyOf = ({ chosen, datacenter: place, name: meant, split = [] }: ReadState): string => {
         const reader = view.mode === 'off' || view.rules?.showsAll(place) ? '' : `${view.mode} ${view.rules?.digest}`;
-        return `${reader} ${chosen?.key ?? ''} ${asked} ${meant}`;
+        return `${reader} ${chosen?.key ?? ''} ${zeroSharesText(split)} ${asked} ${meant}`;
       };
       const isCached = (state: ReadState): boolean => cacheOf(state.catalog).has(state.catalog.version, keyOf(state));
       if (!isCached(source.state()) && !turns.hasRoom()) {
@@ -126,7 +127,7 @@ export function addCatalogRoutes(
       }
       if (!context.writable) return;
       const state = source.state();
-      const { catalog, chosen, lostForMs } = state;
+      const { catalog, chosen, lostForMs, split } = state;
       const index = Math.max(indexNow(), keepsIndex ? credible(state) : 0);
       const headers = {
         'X-Consul-Index': String(index),
@@ -134,7 +135,7 @@ export function addCatalogRoutes(
       };
       context.set(headers);
       const build = (): string => {
-        const whole = { ...query, datacenter: state.datacenter, chosen: chosen?.selection, sees: view.sees };
+        const whole = { ...query, datacenter: state.datacenter, chosen: chosen?.selection, split, sees: view.sees };
         const isPlainWait = query.index > 0 && !pretty && query.filter === undefined;
         const text = isPlainWait ? read.text?.(catalog, state.name, whole, texts) : undefined;
         return text ?? JSON.stringify(answerTo(read, catalog, state.name, whole), null, pretty ? 4 : 0);

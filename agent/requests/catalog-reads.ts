@@ -10,6 +10,8 @@ import type { ServiceTopic } from '../../registry/catalog/source.ts';
 import { givenNameOf, type Instance } from '../../registry/records/instances/instance.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { shownNodeOf } from '../../registry/records/nodes/node.ts';
+import { noSplit, type Split, zeroSharesText } from '../../registry/records/routing/split.ts';
+import { sharesOf } from '../../registry/resolve/shares.ts';
 import {
   type CatalogCheck,
   type CatalogNode,
@@ -28,6 +30,7 @@ export interface CatalogQuery extends ReadQuery {
   readonly datacenter: string;
   /** With `?policy`: the instances that it gives. */
   readonly chosen?: Selection | undefined;
+  readonly split?: Split | undefined;
   /** What ACLs let the client see. It is asked before the client's filter, which could probe hidden rows. */
   readonly sees?: (need: Need) => boolean;
 }
@@ -109,20 +112,14 @@ export const catalogReads: readonly CatalogRead[] = [
     named: 'service name',
     wakes: 'service',
     answer: (catalog, name, query) =>
-      (query.peer === '' ? entriesOf(catalog, name, query) : [])
-        .map((entry) => healthRow(entry, query.datacenter))
-        .filter(onlyIf(readOption('passing', query.passing), ({ isPassing }) => isPassing))
-        .map(({ row }) => row),
+      healthRows(catalog, name, query, (entry) => healthRow(entry, query.datacenter)).map(({ row }) => row),
     text(catalog, name, query, texts) {
       const { datacenter } = query;
-      const entries = query.peer === '' ? entriesOf(catalog, name, query) : [];
       const build = (entry: Entry): RowText => {
         const { isPassing, row } = healthRow(entry, datacenter);
         return { isPassing, text: JSON.stringify(row) };
       };
-      const rows = entries
-        .map((entry) => texts.get({ member: entry.member, node: entry.node, datacenter }, () => build(entry)))
-        .filter(onlyIf(readOption('passing', query.passing), ({ isPassing }) => isPassing));
+      const rows = healthRows(catalog, name, query, (entry) => texts.get({ ...entry, datacenter }, () => build(entry)));
       return `[${rows.map(({ text }) => text).join()}]`;
     },
   },
@@ -233,15 +230,15 @@ function labelOf(service: string): string {
   return labelOfService(service.replaceAll('/', '-'));
 }
 
-/** In DNS, `a.b` and `a-b` are one service. Clients of this API mean only one of them. */
+/** This API knows `a.b` only by that name, and not by its label. The catalog lists `a/b` as `a-b`, so it has both. */
 function hasName(name: string): (member: InstanceEntry) => boolean {
-  const wanted = name.replaceAll('/', '-').toLowerCase();
-  return ({ instance }) => instance.service.toLowerCase() === wanted;
+  const wanted = name.toLowerCase();
+  return ({ instance }) => (wanted.includes('/') ? givenNameOf(instance) : instance.service).toLowerCase() === wanted;
 }
 
 function entriesOf(catalog: Catalog, name: string, query: CatalogQuery): readonly Entry[] {
   const label = labelOf(name);
-  const all = [...((query.chosen ?? catalog.service(label)?.whole())?.members() ?? [])];
+  const all = [...((query.chosen ?? catalog.service(label)?.named(name.toLowerCase())?.whole())?.members() ?? [])];
   const members = all.filter(({ instance }) => !instance.isHidden);
   const failed = query.chosen === undefined ? catalog.failed.instances(label) : [];
   const entries = [
@@ -261,10 +258,6 @@ function nearestFirst<T>(rows: readonly T[], nodeOfRow: (row: T) => string, { ne
   if (near === '') return rows;
   const isNear = (row: T): boolean => nodeOfRow(row).toLowerCase() === near.toLowerCase();
   return [...rows.filter(isNear), ...rows.filter((row) => !isNear(row))];
-}
-
-function onlyIf<T>(isWanted: boolean, accepts: (row: T) => boolean): (row: T) => boolean {
-  return isWanted ? accepts : () => true;
 }
 
 function entry(catalog: Catalog, member: InstanceEntry): Entry {
@@ -371,6 +364,29 @@ function servicesOnNode(catalog: Catalog, name: string, query: CatalogQuery) {
   if (node === undefined || !isSeen(query, node.name)) return { node: undefined, services: [] };
   const seen = entries.filter(({ member }) => isSeen(query, node.name, givenNameOf(member.instance)));
   return { node, services: seen.map(({ member }) => serviceEntry(member, node)).filter(filter) };
+}
+
+/** Clients call what `?passing` gives them. So unless they ask for a tag, it lacks the instances with a share of zero. */
+function healthRows<Row extends { readonly isPassing: boolean }>(
+  catalog: Catalog,
+  name: string,
+  query: CatalogQuery,
+  rowOf: (entry: Entry) => Row,
+): readonly Row[] {
+  const { peer, split = noSplit, tags } = query;
+  const wantsPassing = readOption('passing', query.passing);
+  const entries = peer === '' ? entriesOf(catalog, name, query) : [];
+  const all = entries.map((entry) => ({ entry, instance: entry.member.instance, row: rowOf(entry) }));
+  const wanted = wantsPassing ? all.filter(({ row }) => row.isPassing) : all;
+  if (!wantsPassing || tags.length > 0 || zeroSharesText(split) === '') return wanted.map(({ row }) => row);
+  const used = new Set(sharesOf(wanted, split).flatMap(({ members, share }) => (share > 0 ? members : [])));
+  return wanted.filter((each) => used.has(each) || isFilteredByTag(each.entry, query)).map(({ row }) => row);
+}
+
+/** Whether the filter would refuse the instance without its tags. Consul has deprecated `?tag` in favor of filters. */
+function isFilteredByTag({ member, node }: Entry, { datacenter, filter }: CatalogQuery): boolean {
+  const untagged = { ...member, instance: { ...member.instance, tags: [] } };
+  return filter !== undefined && !filter(healthRow({ member: untagged, node }, datacenter).row);
 }
 
 function healthRow(entry: Entry, datacenter: string): { readonly row: unknown; readonly isPassing: boolean } {

@@ -5,7 +5,7 @@ import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { Selection } from '../../registry/catalog/selection.ts';
 import { type Need, type Source, singleNodesMax } from '../../registry/catalog/source.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
-import { splitText } from '../../registry/records/routing/split.ts';
+import type { Split } from '../../registry/records/routing/split.ts';
 import { type Query, settled, type Unavailable } from '../../registry/resolve/resolution.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';
 import { byTagName, byTest, everyInstance, type Selector, wholeService } from '../../registry/resolve/selector.ts';
@@ -33,6 +33,8 @@ export interface ReadState {
   readonly lostForMs: number;
   /** The name that the answer is about: the one in the path, or the service of an alias. */
   readonly name: string;
+  /** That of the service, from the rules of our own cluster. */
+  readonly split?: Split;
   /** With `?policy`: the instances that it gives, and what tells them from those of other tiers. */
   readonly chosen?: { readonly selection: Selection; readonly key: string };
 }
@@ -64,7 +66,7 @@ export function sourceOf(registry: RegistrySource, asked: Asked, datacenter: str
   const need = needOf(asked.read, asked.name);
   if (typeof need === 'string') return listSource(registry, asked, datacenter!);
   const selector = selectorOf(asked.query) ?? (datacenter === undefined ? wholeService : everyInstance);
-  return serviceSource(registry, asked, { service: need.service, selector, datacenter });
+  return serviceSource(registry, asked, { service: need.service, givenName: asked.name, selector, datacenter });
 }
 
 function listSource(registry: RegistrySource, { name, read }: Asked, datacenter: string): ReadSource {
@@ -118,10 +120,11 @@ function serviceSource(registry: RegistrySource, { name, query: { index }, read 
       const { source } = tier.place;
       ({ catalog } = source);
       const meant = target() === query.service ? name : target();
-      const state = { catalog, datacenter: tier.datacenter, name: meant, lostForMs: source.lostForMs };
+      const split = resolver.rules.splitOf(tier.label);
+      const state = { catalog, datacenter: tier.datacenter, name: meant, lostForMs: source.lostForMs, split };
       if (datacenter !== undefined) return state;
       const { passing, selection, zone } = tier;
-      return { ...state, chosen: { selection, key: `${zone} ${passing} ${splitText(selection.split ?? [])}` } };
+      return { ...state, chosen: { selection, key: `${zone} ${passing}` } };
     },
     bases() {
       const { tier, tiers } = known(resolver, resolver.resolve(query, false));

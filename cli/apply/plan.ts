@@ -4,7 +4,7 @@ import { objectIn } from '../../common/runtime/json-in.ts';
 import { intentionChangeText } from '../../registry/records/intentions/intention-change.ts';
 import { everyService } from '../../registry/records/routing/routing-keys.ts';
 import { aliasChangeText } from '../../registry/records/routing/service-alias.ts';
-import { impliedNodeWarning, policyDefaults } from '../../registry/records/routing/service-policy.ts';
+import { chosenWarningRules, policyDefaults } from '../../registry/records/routing/service-policy.ts';
 import { rulesChangeText } from '../../registry/records/routing/service-rules.ts';
 import { settingFields } from '../../registry/records/routing/traffic-settings.ts';
 import {
@@ -121,7 +121,8 @@ function changeText(kind: SettingKind, before: ServiceRecords, after: ServiceRec
     const [is, old] = [`${value}` || 'none', `${was.get(name)}` || 'none'];
     const isImplied =
       name === 'node-warning' &&
-      [before, after].every(({ policy = policyDefaults }) => policy.nodeWarning === impliedNodeWarning(policy.warning));
+      after.policy!.warning !== (before.policy ?? policyDefaults).warning &&
+      chosenWarningRules(after.policy!).nodeWarning === undefined;
     return is === old || isImplied ? [] : `${name} ${is}${before.policy === undefined ? '' : ` (was ${old})`}`;
   });
   return texts.join(', ') || (before.policy === undefined ? 'the defaults' : '');

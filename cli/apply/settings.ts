@@ -8,7 +8,7 @@ import type { Intention } from '../../registry/records/intentions/intention.ts';
 import { entriesOf } from '../../registry/records/intentions/intention-change.ts';
 import type { ServiceAlias } from '../../registry/records/routing/service-alias.ts';
 import {
-  impliedNodeWarning,
+  chosenWarningRules,
   policyDefaults,
   type ServicePolicy,
 } from '../../registry/records/routing/service-policy.ts';
@@ -99,11 +99,12 @@ export function sectionsOf(
   const needsList = splitText(split) !== splitText(inUsualOrder(split)) && rivalTags(split, instances).length > 0;
   if (split.length > 0) sections.set('split', needsList ? split.map((it) => mapOf([it])) : mapOf(inUsualOrder(split)));
   if (policy !== undefined) {
-    const defaults = policyFields({ ...policyDefaults, nodeWarning: impliedNodeWarning(policy.warning) });
-    sections.set(
-      'policy',
-      new Map([...policyFields(policy)].filter(([name, it]) => `${it}` !== `${defaults.get(name)}`)),
-    );
+    const [defaults, chosen] = [policyFields(policyDefaults), chosenWarningRules(policy)];
+    const isWritten = ([name, it]: readonly [string, Written]): boolean => {
+      if (name === 'warning') return chosen.warning !== undefined;
+      return name === 'node-warning' ? chosen.nodeWarning !== undefined : `${it}` !== `${defaults.get(name)}`;
+    };
+    sections.set('policy', new Map([...policyFields(policy)].filter(isWritten)));
   }
   if (intention !== undefined)
     sections.set('intention', new Map(Object.entries({ mode: intention.mode, allow: entriesOf(intention) })));

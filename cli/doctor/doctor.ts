@@ -69,6 +69,7 @@ import {
   agentFindings,
   fullStoreKeeperFinding,
   keeperFinding,
+  labelFindings,
   portFindings,
   unreadableFindings,
 } from './registry-findings.ts';
@@ -294,6 +295,7 @@ async function registryFindings(
     return [
       ...releaseFindings([...members, ...hostReleases(leases)]),
       ...unreadableFindings(unreadable),
+      ...labelFindings(all),
       ...(await lossFindings(session, health, all)),
       ...trafficFindings(health.troubles),
       ...agentClockFindings(all, clock.wallMs()),

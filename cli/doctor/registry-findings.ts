@@ -2,8 +2,9 @@
 // clocks of agents, and names that this host cannot resolve. Pure.
 
 import { guardAdvice } from '../../network/intentions/refusals.ts';
-import type { Instance } from '../../registry/records/instances/instance.ts';
+import { givenNameOf, type Instance } from '../../registry/records/instances/instance.ts';
 import { keeperRecord } from '../../registry/records/keeper/keeper-keys.ts';
+import { labelOfService, quoted } from '../../registry/records/names/dns-label.ts';
 import { scriptWords, type Wording } from '../../registry/records/names/wording.ts';
 import { deniedServices, type Node } from '../../registry/records/nodes/node.ts';
 import {
@@ -23,6 +24,20 @@ export function unreadableFindings(unreadable: readonly UnreadableInstance[]): F
   const advice = 'correct or delete the key: no answer contains it';
   const all = unreadable.map(({ key, problem: why }) => problem('registry', `${key} cannot be read: ${why}`, advice));
   return all.length === 0 ? [ok('registry', 'every entry can be read')] : shortened(all);
+}
+
+/** Services whose names have the same DNS label, which leads to only one of them. */
+export function labelFindings(instances: readonly Instance[]): Finding[] {
+  const names = new Set(instances.map((instance) => givenNameOf(instance).toLowerCase()));
+  const shared = [...Map.groupBy(names, labelOfService)].filter(([, all]) => all.length > 1);
+  const advice = 'rename one, because they also share their rules, policy and intention';
+  return shortened(
+    shared.map(([label, all]) => {
+      const reached = all.includes(label) ? quoted(label) : 'one of them';
+      const text = `the services ${all.sort().map(quoted).join(' and ')} have the DNS name ${label}, which leads only to ${reached}`;
+      return problem('registry', text, advice);
+    }),
+  );
 }
 
 /** Answered instances on whose ports nothing listens. */

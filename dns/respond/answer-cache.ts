@@ -8,9 +8,9 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import type { Versioned } from '../../registry/catalog/selection.ts';
 import { clientMark, clientName } from '../../registry/resolve/client-mark.ts';
+import { type Content, contentOf, DrawnMessages, octetsMaxOf } from '../wire/content.ts';
 import { MessageWriter } from '../wire/message-writer.ts';
 import { Rcode } from '../wire/protocol.ts';
-import { type Movable, RotatingMessage } from '../wire/rotation.ts';
 import type { Answer, Question, Refusal } from '../zone/answer.ts';
 import { fitAnswer } from './fit.ts';
 
@@ -53,8 +53,8 @@ export interface Recipient {
 }
 
 export interface KeptAnswer {
-  /** See `contentOf`. */
-  readonly content: RotatingMessage | string;
+  readonly content: Content;
+  /** The length of its longest message. */
   readonly octets: number;
   readonly rcode: Rcode;
   /** NOERROR without an answer. */
@@ -146,17 +146,17 @@ export class AnswerCache {
     const startMs = this.#clock.monotonicMs();
     const answer = make();
     if (!('answers' in answer)) return answer;
-    const { message, movable, isTruncated, isComplete } = fitAnswer(question, answer, {
+    const { encoded, isTruncated, isComplete } = fitAnswer(question, answer, {
       writer: this.#writer,
       octetsMax: recipient.octetsMax,
       mayTruncate: recipient.mayTruncate,
       client: clientMark(clientName(recipient.address, this.#host)),
     });
     const kept = {
-      content: contentOf(message, movable, this.#random),
-      octets: message.length,
+      content: contentOf(encoded, this.#random),
+      octets: octetsMaxOf(encoded),
       rcode: answer.rcode,
-      isNoData: answer.rcode === Rcode.NOERROR && answerCountOf(message) === 0 && !isTruncated,
+      isNoData: answer.rcode === Rcode.NOERROR && answerCountOf(encoded[0]!.message) === 0 && !isTruncated,
       isTruncated,
       isStale: answer.isStale === true,
       use: answer.use,
@@ -201,7 +201,7 @@ export class AnswerCache {
 
   #keep(entry: Entry, recipient: Recipient, kept: KeptAnswer, isComplete: boolean): void {
     if (isComplete) {
-      this.#count(entry, kept.octets - (entry.complete?.octets ?? 0));
+      this.#count(entry, memoryOf(kept) - (entry.complete ? memoryOf(entry.complete) : 0));
       entry.complete = kept;
     } else {
       this.#addCut(entry, cutKey(recipient), kept);
@@ -251,10 +251,10 @@ export class AnswerCache {
   #addCut(entry: Entry, key: number, kept: KeptAnswer): void {
     entry.cut ??= new Map();
     entry.cut.set(key, kept);
-    this.#count(entry, kept.octets);
+    this.#count(entry, memoryOf(kept));
     if (entry.cut.size <= cutAnswersMax) return;
     const [oldest] = entry.cut.keys();
-    this.#count(entry, -entry.cut.get(oldest!)!.octets);
+    this.#count(entry, -memoryOf(entry.cut.get(oldest!)!));
     entry.cut.delete(oldest!);
   }
 
@@ -281,12 +281,8 @@ export class AnswerCache {
   }
 }
 
-/**
- * A message with only one order is kept as latin1 text. With thousands of names, a query mostly waits
- * for memory, and a string has its octets in one place with its length, where a Buffer has two.
- */
-function contentOf(message: string, movable: Movable, random: Random): KeptAnswer['content'] {
-  return movable.weights.length < 2 ? message : new RotatingMessage(Buffer.from(message, 'latin1'), movable, random);
+function memoryOf({ content, octets }: KeptAnswer): number {
+  return content instanceof DrawnMessages ? content.messages.reduce((sum, { length }) => sum + length, 0) : octets;
 }
 
 function answerCountOf(message: string): number {

@@ -6,17 +6,17 @@
 
 import type { InstanceEntry } from '../../registry/catalog/selection.ts';
 import { firstInOrder } from '../../registry/resolve/client-order.ts';
-import type { MessageWriter } from '../wire/message-writer.ts';
+import type { Encoded } from '../wire/content.ts';
+import { type MessageWriter, truncatedBit } from '../wire/message-writer.ts';
 import { RecordType } from '../wire/protocol.ts';
 import { type AnswerRecord, identityOf, type ResourceRecord } from '../wire/record.ts';
-import { type Movable, shareOf } from '../wire/rotation.ts';
+import { shareOf } from '../wire/rotation.ts';
 import { type Answer, type AnswerRecords, type InstanceRecords, isEmpty, type Question } from '../zone/answer.ts';
 import { splitRecords } from '../zone/split-records.ts';
 
 export interface Fitted {
-  /** The message as latin1 text, without an OPT record, with id 0 and the name in lower case. */
-  readonly message: string;
-  readonly movable: Movable;
+  /** One message, or one for each side of a split. */
+  readonly encoded: readonly Encoded[];
   readonly isTruncated: boolean;
   /** Nothing was omitted, so any higher limit and any other client get the same message. */
   readonly isComplete: boolean;
@@ -40,11 +40,30 @@ const leastDataOctets: ReadonlyMap<number, number> = new Map([
   [RecordType.SRV, 9],
 ]);
 
-const nothingMovable: Movable = { starts: [], weights: [], pointers: [] };
-
 export function fitAnswer(question: Question, answer: Answer, options: FitOptions): Fitted {
   const { answers } = answer;
   if (isEmpty(answers)) return fitNegative(question, answer, options);
+  if (!('members' in answers) || answers.sides === undefined) return fitMessage(question, answer, options);
+  const { recordsOf, sides } = answers;
+  const fitted = sides.map(({ members }) =>
+    fitMessage(question, { ...answer, answers: { members, isTiered: false, recordsOf } }, options),
+  );
+  const isTruncated = fitted.some((each) => each.isTruncated);
+  const encoded = fitted.map(({ encoded: [only] }, at) => ({
+    ...only!,
+    // A client that retries over TCP draws again. If only those of a large side did, a small side would get too many.
+    message: isTruncated ? withTruncatedBit(only!.message) : only!.message,
+    share: sides[at]!.share,
+  }));
+  return { encoded, isTruncated, isComplete: fitted.every((each) => each.isComplete) };
+}
+
+function withTruncatedBit(message: string): string {
+  return message.slice(0, 2) + String.fromCharCode(message.charCodeAt(2) | truncatedBit) + message.slice(3);
+}
+
+function fitMessage(question: Question, answer: Answer, options: FitOptions): Fitted {
+  const { answers } = answer;
   const leastOctets =
     ('members' in answers ? answers.members.length : answers.length) * leastRecordOctets(question.type);
   if (leastOctets < options.octetsMax) {
@@ -67,7 +86,7 @@ export function fitAnswer(question: Question, answer: Answer, options: FitOption
 function fitNegative(question: Question, { rcode, authority }: Answer, { writer, octetsMax }: FitOptions): Fitted {
   writer.begin(question, rcode, { octetsMax, pointsToAnswers: false });
   const isComplete = authority.every((record) => writer.append('authority', record));
-  return { message: writer.finish(), movable: nothingMovable, isTruncated: false, isComplete };
+  return { encoded: [{ message: writer.finish(), share: 1 }], isTruncated: false, isComplete };
 }
 
 function cutAnswer(question: Question, answer: Answer, options: FitOptions, isPaired: boolean): Fitting {
@@ -184,9 +203,10 @@ class Fitting {
     for (const record of this.#answer.authority) isComplete = writer.append('authority', record) && isComplete;
     isComplete = this.#appendGlue() && isComplete;
     const starts = [...this.#starts.slice(0, this.#weights.length), this.#movableEnd];
+    const weights = this.#weights;
+    const movable = weights.length < 2 ? undefined : { starts, weights, pointers: [...writer.pointers] };
     return {
-      message: writer.finish(),
-      movable: { starts, weights: this.#weights, pointers: [...writer.pointers] },
+      encoded: [{ message: writer.finish(), movable, share: 1 }],
       isTruncated: this.isCut && mayTruncate,
       isComplete,
     };

@@ -13,6 +13,7 @@ import { domainHolder, nameHolder } from '../query-holder.ts';
 import { recursionAvailableBit } from '../recursion/foreign-answer.ts';
 import type { Forwarder } from '../recursion/forwarder.ts';
 import { countResponse, type DnsStats } from '../stats.ts';
+import { DrawnMessages } from '../wire/content.ts';
 import { optRecord } from '../wire/edns.ts';
 import {
   datagramOctetsMax,
@@ -316,12 +317,9 @@ export class Responder {
   }
 
   /** A copy of a cached answer with the fields that depend on the query. */
-  #personalize(
-    { packet, questionEnd }: Query,
-    { content, octets }: KeptAnswer,
-    opt: Buffer,
-    allocate: Allocate,
-  ): Buffer {
+  #personalize({ packet, questionEnd }: Query, kept: KeptAnswer, opt: Buffer, allocate: Allocate): Buffer {
+    const content = kept.content instanceof DrawnMessages ? kept.content.draw() : kept.content;
+    const octets = content.length;
     const message = allocate(octets + opt.length);
     if (typeof content === 'string') {
       for (let at = 2; at < headerOctets; at++) message[at] = content.charCodeAt(at);

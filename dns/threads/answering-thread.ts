@@ -13,7 +13,7 @@ import { LocalClients } from '../listen/local-clients.ts';
 import { listenerFor } from '../listen/udp-everywhere.ts';
 import { type Client, type MainThread, Responder } from '../respond/responder.ts';
 import { createStats } from '../stats.ts';
-import { RotatingMessage } from '../wire/rotation.ts';
+import { contentOf, octetsMaxOf } from '../wire/content.ts';
 import type { Ask, FromThread, SharedAnswer, ThreadData, ToThread } from './messages.ts';
 import { ReadVersions } from './shared-versions.ts';
 
@@ -76,10 +76,10 @@ port.on('message', (message: ToThread) => {
   }
 });
 
-function learn({ key, hash, recipient, message, movable, ticket, ...flags }: SharedAnswer): void {
-  const content = movable ? new RotatingMessage(Buffer.from(message, 'latin1'), movable, random) : message;
+function learn({ key, hash, recipient, encoded, ticket, ...flags }: SharedAnswer): void {
+  const content = contentOf(encoded, random);
   const dependsOn = versions.source(ticket);
-  const answer = { ...flags, content, octets: message.length, dependsOn, version: ticket.version };
+  const answer = { ...flags, content, octets: octetsMaxOf(encoded), dependsOn, version: ticket.version };
   responder.learn({ key, hash, recipient, answer });
 }
 

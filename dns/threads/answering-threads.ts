@@ -12,6 +12,7 @@ import type { Freshness } from '../../registry/catalog/source.ts';
 import { everywhere } from '../listen/listeners.ts';
 import type { Client, KnownAnswer, Responder } from '../respond/responder.ts';
 import { addStats, createStats, type DnsStats } from '../stats.ts';
+import { encodedOf } from '../wire/content.ts';
 import type { Ask, FromThread, SharedAnswer, ThreadData, ThreadReply, ToThread } from './messages.ts';
 import { SharedVersions } from './shared-versions.ts';
 
@@ -176,8 +177,7 @@ export class AnsweringThreads {
   #share({ key, hash, recipient, answer }: KnownAnswer): SharedAnswer {
     const { content, rcode, isNoData, isTruncated, isStale, isComplete, dependsOn, version } = answer;
     const ticket = this.#versions.issue(key, dependsOn, version);
-    const shared = { key, hash, recipient, rcode, isNoData, isTruncated, isStale, isComplete, ticket };
-    if (typeof content === 'string') return { ...shared, message: content };
-    return { ...shared, message: content.message.toString('latin1'), movable: content.movable };
+    const encoded = encodedOf(content);
+    return { key, hash, recipient, rcode, isNoData, isTruncated, isStale, isComplete, ticket, encoded };
   }
 }

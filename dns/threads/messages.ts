@@ -5,7 +5,7 @@
 import type { HostPort } from '../../common/config/host-port.ts';
 import type { KeptAnswer, QuestionKey, Recipient } from '../respond/answer-cache.ts';
 import type { DnsStats } from '../stats.ts';
-import type { Movable } from '../wire/rotation.ts';
+import type { Encoded } from '../wire/content.ts';
 import type { Ticket } from './shared-versions.ts';
 
 /** What an answering thread needs to start. */
@@ -30,9 +30,7 @@ export type FromThread =
 /** An answer that the thread may use again while its ticket is valid. */
 export interface SharedAnswer extends QuestionKey, Pick<KeptAnswer, 'rcode' | 'isNoData' | 'isTruncated' | 'isStale'> {
   readonly recipient: Recipient;
-  readonly message: string;
-  /** Absent if the message has only one order. */
-  readonly movable?: Movable;
+  readonly encoded: readonly Encoded[];
   readonly isComplete: boolean;
   readonly ticket: Ticket;
 }

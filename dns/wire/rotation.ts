@@ -27,16 +27,39 @@ export function shareOf(weight: number): number {
  */
 const usesPerShuffle = 64;
 
+/** Chooses indexes in proportion to their weights, evenly spread over any run of turns. */
+export class WeightedTurns {
+  readonly #weightSum: number;
+  readonly #isEven: boolean;
+  #turn: number;
+
+  constructor(weights: readonly number[], random: Random) {
+    this.#weightSum = weights.reduce((sum, weight) => sum + weight, 0);
+    this.#isEven = weights.every((weight) => weight === weights[0]);
+    this.#turn = random.next();
+  }
+
+  /** `weights`: those of the constructor, in any order. */
+  next(weights: readonly number[]): number {
+    this.#turn = (this.#turn + goldenRatio) % 1;
+    if (this.#isEven) return Math.floor(this.#turn * weights.length);
+    let left = this.#turn * this.#weightSum;
+    const last = weights.length - 1;
+    let index = 0;
+    while (index < last && left >= weights[index]!) left -= weights[index++]!;
+    return index;
+  }
+}
+
 /** For two or more movable records. */
 export class RotatingMessage {
+  readonly length: number;
   #message: Buffer;
   #starts: readonly number[];
   #weights: readonly number[];
   readonly #pointers: readonly number[];
   readonly #random: Random;
-  readonly #weightSum: number;
-  readonly #isEven: boolean;
-  #turn: number;
+  readonly #turns: WeightedTurns;
   #usesLeft = 0;
 
   constructor(message: Buffer, { starts, weights, pointers }: Movable, random: Random) {
@@ -45,9 +68,8 @@ export class RotatingMessage {
     this.#weights = weights;
     this.#pointers = pointers;
     this.#random = random;
-    this.#weightSum = weights.reduce((sum, weight) => sum + weight, 0);
-    this.#isEven = weights.every((weight) => weight === weights[0]);
-    this.#turn = random.next();
+    this.#turns = new WeightedTurns(weights, random);
+    this.length = message.length;
   }
 
   /** The message in its current order. */
@@ -67,7 +89,7 @@ export class RotatingMessage {
     const message = this.#message;
     const start = this.#starts[0]!;
     const end = this.#starts.at(-1)!;
-    const cut = this.#starts[this.#nextFirst()]!;
+    const cut = this.#starts[this.#turns.next(this.#weights)]!;
     message.copy(target);
     if (cut === start) return;
     message.copy(target, start, cut, end);
@@ -77,16 +99,6 @@ export class RotatingMessage {
       if (offset >= end) continue;
       target.writeUInt16BE(0xc000 | (offset >= cut ? offset - cut + start : offset + end - cut), at);
     }
-  }
-
-  #nextFirst(): number {
-    this.#turn = (this.#turn + goldenRatio) % 1;
-    if (this.#isEven) return Math.floor(this.#turn * this.#weights.length);
-    let left = this.#turn * this.#weightSum;
-    const last = this.#weights.length - 1;
-    let index = 0;
-    while (index < last && left >= this.#weights[index]!) left -= this.#weights[index++]!;
-    return index;
   }
 
   #shuffle(): void {

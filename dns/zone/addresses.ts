@@ -3,7 +3,10 @@
 // addresses in the catalog.
 
 import { addressOctets } from '../../common/host/address-octets.ts';
+import { emptySelection, type Selection } from '../../registry/catalog/selection.ts';
+import { noSplit } from '../../registry/records/routing/split.ts';
 import { byId, byTagName, wholeService } from '../../registry/resolve/selector.ts';
+import { sharesOf } from '../../registry/resolve/shares.ts';
 import { labelsAbove, nameFromText } from '../wire/name.ts';
 import { withoutDatacenter } from './consul-names.ts';
 import type { Sources } from './owner.ts';
@@ -43,13 +46,11 @@ function ownAddresses({ bootstrap, registry }: Sources, labels: readonly string[
   if (service !== undefined && (kind === 'service' || (kind === 'instance' && labels.length === 3))) {
     const above = labels.slice(0, -2).join('.');
     const selector = kind === 'instance' ? byId(above) : above === '' ? wholeService : byTagName(above);
-    const { serving } = registry.selectHere(service, selector);
-    return serving.slice(0, addressesPerStepMax).map(({ instance }) => instance.address);
+    return mainAddresses(registry.selectHere(service, selector));
   }
   if (service !== undefined && kind === 'query') {
     registry.hasQueryAddress = true;
-    const serving = registry.execute(labels.slice(0, -1).join('.'))?.selection.serving ?? [];
-    return serving.slice(0, addressesPerStepMax).map(({ instance }) => instance.address);
+    return mainAddresses(registry.execute(labels.slice(0, -1).join('.'))?.selection ?? emptySelection);
   }
   const isMember = labels.length === 2 && (kind === 'peer' || kind === 'client');
   const address = isMember ? bootstrap.address(kind, first) : undefined;
@@ -57,4 +58,10 @@ function ownAddresses({ bootstrap, registry }: Sources, labels: readonly string[
   const nodes = kind === 'node' ? registry.list({ node: nodeName, isTyped: true }) : undefined;
   const node = registry.seenNode(nodes?.nodeNamed(nodeName))?.address;
   return [address, node].filter((each) => each !== undefined);
+}
+
+/** An address that leads to a service cannot be drawn, so it has the best priority and the largest side of a split. */
+function mainAddresses({ serving, split, traits }: Selection): readonly string[] {
+  const members = split === undefined && !traits.isTiered ? serving : sharesOf(serving, split ?? noSplit)[0]?.members;
+  return (members ?? []).slice(0, addressesPerStepMax).map(({ instance }) => instance.address);
 }

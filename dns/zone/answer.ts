@@ -20,6 +20,15 @@ export interface Question {
 export interface InstanceRecords extends Candidates {
   /** `weight`: the one that the split gives the instance, instead of its own. */
   readonly recordsOf: (member: InstanceEntry, weight?: number) => readonly AnswerRecord[];
+  /** Two or more parts of `members`, of which each response has only one. */
+  readonly sides?: readonly Side[] | undefined;
+}
+
+/** The instances of one tag of a split. */
+export interface Side {
+  /** How often a response has them, compared with the other sides. */
+  readonly share: number;
+  readonly members: readonly InstanceEntry[];
 }
 
 export type AnswerRecords = readonly AnswerRecord[] | InstanceRecords;

@@ -6,6 +6,7 @@
 import { parseDuration } from '../../common/runtime/units.ts';
 import { partOf, type Selection } from '../../registry/catalog/selection.ts';
 import { shownNodeOf } from '../../registry/records/nodes/node.ts';
+import { bestOf } from '../../registry/resolve/shares.ts';
 import type { Name } from '../wire/name.ts';
 import { emptyOwner, type Owner, owner, type Sources } from './owner.ts';
 import { placeRecords } from './service-owners.ts';
@@ -32,10 +33,12 @@ export function queryOwner(all: Sources, name: Name, labels: readonly string[]):
   return owner(dependsOn, (type) => placeRecords({ sources, name, selection }, type));
 }
 
-/** Records are ordered by priority, so the instances on other nodes get the next one. */
+/** Clients follow priorities, so the instances on other nodes get the next one. Being near promotes no standby. */
 function nearestFirst(selection: Selection, near: string | undefined): Selection {
+  if (near === undefined) return selection;
   const members = [...selection.members()];
-  const isNear = members.map(({ instance }) => shownNodeOf(instance).toLowerCase() === near);
+  const best = new Set(bestOf(selection.serving));
+  const isNear = members.map((member) => best.has(member) && shownNodeOf(member.instance).toLowerCase() === near);
   if (!isNear.includes(true)) return selection;
   const ranked = members.map((member, at) => {
     const priority = Math.min(member.instance.priority + 1, priorityMax);

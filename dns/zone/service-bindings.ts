@@ -2,6 +2,7 @@
 // speaks (ALPN) and what its addresses are. Browsers ask for HTTPS records, and then use https for
 // every URL of that name. So only instances that speak TLS have them.
 
+import type { InstanceEntry } from '../../registry/catalog/selection.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
 import { isAtPort } from '../../registry/records/instances/port-views.ts';
 import type { Name } from '../wire/name.ts';
@@ -9,7 +10,7 @@ import { RecordType } from '../wire/protocol.ts';
 import { octetsOf } from './addresses.ts';
 import type { AnswerRecords } from './answer.ts';
 import { instancesName, listening, octetsRecord, type Subject, targetOf, ttlOf } from './service-records.ts';
-import { withoutReserve } from './split-records.ts';
+import { type Drawn, drawnAmong } from './split-records.ts';
 
 /** RFC 9460 section 14.3.2. */
 const Parameter = { ALPN: 1, NO_DEFAULT_ALPN: 2, PORT: 3, IPV4HINT: 4, IPV6HINT: 6 } as const;
@@ -31,20 +32,23 @@ const secureProtocols = new Set(['https', 'h2', 'http3', 'h3']);
 const defaultAlpn = 'http/1.1';
 
 export function bindingRecords({ sources, name, selection }: Subject, type: number): AnswerRecords {
-  const ttl = ttlOf(sources.zone, selection);
+  const { split, traits } = selection;
   const above = instancesName(sources.zone, selection);
   const all = listening(sources.zone, selection);
-  const members = type === RecordType.HTTPS ? all.filter(({ instance }) => isSecure(instance)) : all;
+  const hasRecord = ({ instance }: InstanceEntry): boolean => type !== RecordType.HTTPS || isSecure(instance);
+  const chosen: Drawn =
+    split === undefined
+      ? { members: all.filter(hasRecord), isTiered: traits.isTiered }
+      : drawnAmong(all, split, hasRecord);
+  const ttl = chosen.sides === undefined ? ttlOf(sources.zone, selection) : 0;
   return {
-    members: withoutReserve(members, selection.split),
-    isTiered: selection.traits.isTiered,
-    split: selection.split,
-    recordsOf({ instance }, weight = instance.weight) {
+    ...chosen,
+    recordsOf({ instance }) {
       const target = targetOf(instance, above);
       const addresses = octetsOf(sources, instance.address) ?? [];
       const octets = bindingData({ instance, target, addresses, isHttps: type === RecordType.HTTPS });
       const glue = addresses.map((each) => octetsRecord(target, each, ttl));
-      const share = { priority: instance.priority, weight };
+      const share = { priority: instance.priority, weight: instance.weight };
       return [{ record: { name, type, ttl, data: { kind: 'octets', octets } }, glue, share }];
     },
   };

@@ -10,6 +10,8 @@ import { transportOf } from '../../registry/catalog/service-entry.ts';
 import { type Instance, weightOf } from '../../registry/records/instances/instance.ts';
 import { dnsLabel, instanceLabel, labelOctetsMax, serviceOctetsMax } from '../../registry/records/names/dns-label.ts';
 import { secondAddress } from '../../registry/records/nodes/second-address.ts';
+import { noSplit } from '../../registry/records/routing/split.ts';
+import { bestOf } from '../../registry/resolve/shares.ts';
 import { type Name, nameFromText, nameOctetsMax, nameOf } from '../wire/name.ts';
 import { RecordType } from '../wire/protocol.ts';
 import type { AnswerRecord, ResourceRecord } from '../wire/record.ts';
@@ -17,7 +19,7 @@ import { txtRecord } from '../wire/text-record.ts';
 import { octetsOf } from './addresses.ts';
 import type { AnswerRecords } from './answer.ts';
 import { type Sources, Versions } from './owner.ts';
-import { withoutReserve } from './split-records.ts';
+import { type Drawn, drawnAmong } from './split-records.ts';
 import type { Zone } from './zone.ts';
 
 /** Instances under an owner name. */
@@ -38,42 +40,45 @@ export function dependenciesOf({ catalog, bootstrap, hosts }: Sources, selection
 
 /** A or AAAA records, for IP addresses and for the addresses of host names. */
 export function addressRecords({ sources, name, selection }: Subject, type: number): AnswerRecords | 'unknown' {
-  const { serving, traits } = selection;
+  const { marks, serving, split, traits } = selection;
   const family = type === RecordType.A ? 4 : 6;
-  let isUnknown = false;
-  const isFitting = (member: InstanceEntry): boolean => {
-    if (member.family !== 0) return member.family === family || secondAddress(member.instance) !== undefined;
-    const addresses = octetsOf(sources, member.instance.address);
-    isUnknown ||= addresses === undefined;
-    return addresses?.some((octets) => typeOf(octets) === type) ?? false;
-  };
   if (traits.families[family] + traits.families[0] + traits.dualStack === 0) return [];
-  const fitting = traits.families[family] === serving.length ? serving : serving.filter(isFitting);
-  const members = withoutReserve(fitting, selection.split);
-  if (members.length === 0 && isUnknown) return 'unknown';
-  // A cache rotates the records of an answer, and so gives them all the same share.
-  const ttl = dependsOnOrder(members, selection) ? 0 : ttlOf(sources.zone, selection);
+  const isPlain = traits.families[family] === serving.length && !traits.isTiered && split === undefined;
+  const chosen = isPlain ? { members: serving, marks, isTiered: false } : addressedAmong(sources, selection, type);
+  if (chosen === 'unknown') return chosen;
+  const ttl = isUneven(selection, chosen) ? 0 : ttlOf(sources.zone, selection);
   return {
-    members,
-    marks: members === serving ? selection.marks : undefined,
-    isTiered: traits.isTiered,
-    split: selection.split,
-    recordsOf({ instance, family: own }, weight = weightOf(instance)) {
+    ...chosen,
+    recordsOf({ instance, family: own }) {
       const address = own === family ? instance.address : (secondAddress(instance) ?? instance.address);
       const addresses = (octetsOf(sources, address) ?? []).filter((octets) => typeOf(octets) === type);
-      const share = { priority: instance.priority, weight: weight / addresses.length };
+      const share = { priority: instance.priority, weight: weightOf(instance) / addresses.length };
       return addresses.map((octets) => ({ record: octetsRecord(name, octets, ttl), glue: [], share }));
     },
   };
 }
 
-/** Whether some of these instances must come first more often than others. Address records have no other way to say so. */
-function dependsOnOrder(members: readonly InstanceEntry[], { split }: Selection): boolean {
-  if (members.length < 2) return false;
-  const first = members[0]!.instance;
-  const differs = ({ instance }: InstanceEntry): boolean =>
-    instance.priority !== first.priority || weightOf(instance) !== weightOf(first);
-  return split !== undefined || members.some(differs);
+/** A host name that has no address leaves its clients to the others. One that is still being looked up keeps its priority. */
+function addressedAmong(sources: Sources, { serving, split = noSplit }: Selection, type: number): Drawn | 'unknown' {
+  const lookedUp = ({ instance }: InstanceEntry) => octetsOf(sources, instance.address);
+  const best = bestOf(serving.filter((member) => member.family !== 0 || lookedUp(member)?.length !== 0));
+  const known = best.filter((member) => member.family !== 0 || lookedUp(member) !== undefined);
+  const drawn = drawnAmong(known, split, (member) =>
+    member.family === 0
+      ? lookedUp(member)!.some((octets) => typeOf(octets) === type)
+      : (member.family === 4) === (type === RecordType.A) || secondAddress(member.instance) !== undefined,
+  );
+  return drawn.members.length === 0 && known.length < best.length ? 'unknown' : drawn;
+}
+
+/**
+ * Whether no cache may keep the addresses. It would give all its clients one side of a split, rotate unequal weights
+ * evenly, and hide a standby after its primary has failed.
+ */
+function isUneven({ serving, split, traits }: Selection, { members }: Drawn): boolean {
+  if (split !== undefined) return serving.length > 1;
+  if (traits.isTiered && bestOf(serving).length < serving.length) return true;
+  return members.some(({ instance }) => weightOf(instance) !== weightOf(members[0]!.instance));
 }
 
 /** An A or AAAA record, or undefined if `address` is a host name. */

@@ -1,9 +1,10 @@
-// The records of instances under a split. The shares are those among the instances that one message
-// has, so a tag keeps its percentage in an answer that is cut, or that has only one address family.
+// The records of instances under a split. SRV records carry the shares as weights. Those are the shares
+// among the instances that one message has, so a tag keeps its percentage in an answer that is cut.
+// Other records have no weights, and clients sort them (RFC 6724), so each response has only one tag.
 
 import type { InstanceEntry } from '../../registry/catalog/selection.ts';
-import { remainderOf, type Split } from '../../registry/records/routing/split.ts';
-import { sharesOf } from '../../registry/resolve/shares.ts';
+import type { Split } from '../../registry/records/routing/split.ts';
+import { bestOf, sharesOf } from '../../registry/resolve/shares.ts';
 import type { AnswerRecord } from '../wire/record.ts';
 import type { InstanceRecords } from './answer.ts';
 
@@ -26,8 +27,23 @@ export function* splitRecords(
   }
 }
 
-/** For records without a weight: a client that sorts them, or uses them all, cannot tell a reserve from the others. */
-export function withoutReserve(members: readonly InstanceEntry[], split: Split | undefined): readonly InstanceEntry[] {
-  if (split === undefined || remainderOf(split) > 0) return members;
-  return sharesOf(members, split).flatMap((portion) => (portion.share > 0 ? portion.members : []));
+export type Drawn = Pick<InstanceRecords, 'members' | 'isTiered' | 'sides'>;
+
+/**
+ * For records without a weight: the instances of the best priority that pass `hasRecord`, by the tags of the split. There
+ * are none if the largest tag has no record. A client that prefers IPv6 would otherwise send everything to a standby or a
+ * canary that alone has such an address.
+ */
+export function drawnAmong(
+  candidates: readonly InstanceEntry[],
+  split: Split,
+  hasRecord: (member: InstanceEntry) => boolean,
+): Drawn {
+  const used = sharesOf(bestOf(candidates), split).filter(({ share }) => share > 0);
+  const found = used
+    .map(({ members, share }) => ({ share, members: members.filter(hasRecord) }))
+    .filter(({ members }) => members.length > 0);
+  const sides = found[0]?.share === used[0]?.share ? found : [];
+  const members = sides.flatMap((side) => side.members);
+  return { members, isTiered: false, sides: sides.length > 1 ? sides : undefined };
 }

@@ -9,6 +9,7 @@ import { DrainMarks } from '../records/drains/drain-marks.ts';
 import type { Instance } from '../records/instances/instance.ts';
 import type { KeyLayout, Reading } from '../records/layouts/key-layout.ts';
 import { dnsLabel, serviceOctetsMax } from '../records/names/dns-label.ts';
+import { everyService } from '../records/routing/routing-keys.ts';
 import { readCopiedNode } from '../records/sync/copied-nodes.ts';
 import type { Occupant } from './address-index.ts';
 import { CatalogChanges } from './catalog-changes.ts';
@@ -314,14 +315,15 @@ export class Catalog implements Versioned {
   }
 
   #followRouting(revision: number): void {
-    const { changedAliases, intentions } = this.routing;
-    if (intentions.switched.size + changedAliases.size === 0) return;
+    const { changedAliases, intentions, rules } = this.routing;
+    const { changedZeros } = rules;
+    if (intentions.switched.size + changedAliases.size + changedZeros.size === 0) return;
     for (const label of intentions.switched) this.#entries.amendAgain({ label }, revision);
-    // Clients that wait for a change of this name get another service now.
-    for (const label of changedAliases) this.#entries.touchService(label, revision);
-    if (changedAliases.size > 0) this.routing.aliasRevision = revision;
-    intentions.switched.clear();
-    changedAliases.clear();
+    // Clients that wait for a change of these names get another service now, or other instances.
+    const divided = changedZeros.has(everyService) ? this.#entries.services.keys() : changedZeros;
+    for (const label of [...changedAliases, ...divided]) this.#entries.touchService(label, revision);
+    if (changedAliases.size + changedZeros.size > 0) this.routing.answersRevision = revision;
+    for (const labels of [intentions.switched, changedAliases, changedZeros]) labels.clear();
   }
 
   /** All entries of the layout have been replaced. */

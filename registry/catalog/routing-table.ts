@@ -35,8 +35,8 @@ export class RoutingTable {
   readonly intentions = new IntentionTable();
   /** The labels of the aliases that have come, gone or changed. The catalog empties it. */
   readonly changedAliases = new Set<string>();
-  /** The revision of the latest such change, or 0. The catalog sets it. */
-  aliasRevision = 0;
+  /** The revision of the latest change of an alias or of a share of zero, or 0. The catalog sets it. */
+  answersRevision = 0;
   readonly #prefix: string;
   readonly #octets: Buffer;
   readonly #rows = new Map<string, Row>();

@@ -3,11 +3,13 @@
 import { quoted } from '../records/names/dns-label.ts';
 import { everyService, policyName } from '../records/routing/routing-keys.ts';
 import { noRules, rulesRecords, type ServiceRules } from '../records/routing/service-rules.ts';
-import { noSplit, type Split } from '../records/routing/split.ts';
+import { noSplit, type Split, zeroSharesText } from '../records/routing/split.ts';
 
 export class RulesTable {
   /** Increases with every change. */
   version = 0;
+  /** The `policyName` of rules that now give other instances a share of zero. The catalog empties it. */
+  readonly changedZeros = new Set<string>();
   readonly #own = new Map<string, ServiceRules>();
   /** For services in `#own`. */
   readonly #merged = new Map<string, ServiceRules>();
@@ -35,15 +37,21 @@ export class RulesTable {
     if (name !== policyName(name)) return `the key of these rules must end with ${quoted(policyName(name))}`;
     const parsed = rulesRecords.read(value);
     if ('problem' in parsed) return `${parsed.problem}; hosts keep the last rules that they could read`;
-    this.delete(name);
-    this.#own.set(name, parsed.value);
-    this.version++;
+    this.#set(name, parsed.value);
     return undefined;
   }
 
   delete(name: string): void {
-    if (this.#own.delete(name)) this.version++;
+    if (this.#own.has(name)) this.#set(name, undefined);
+  }
+
+  #set(name: string, rules: ServiceRules | undefined): void {
+    const zeros = zeroSharesText(this.splitOf(name));
+    if (rules === undefined) this.#own.delete(name);
+    else this.#own.set(name, rules);
     if (name === everyService) this.#merged.clear();
     else this.#merged.delete(name);
+    if (zeroSharesText(this.splitOf(name)) !== zeros) this.changedZeros.add(name);
+    this.version++;
   }
 }

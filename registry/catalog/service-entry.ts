@@ -1,9 +1,10 @@
 // One service in the catalog: its instances, and the groups of them that have names of their own
 // (by tag, transport, protocol, id and named port). Each kind of group is indexed on first use and
-// then follows every change.
+// then follows every change. Services whose names have the same DNS label share an entry, and
+// `named` tells them apart.
 
 import { cached } from '../../common/runtime/cached.ts';
-import type { Instance } from '../records/instances/instance.ts';
+import { givenNameOf, type Instance } from '../records/instances/instance.ts';
 import { portViews } from '../records/instances/port-views.ts';
 import { dnsLabel, instanceLabel, namesBelow } from '../records/names/dns-label.ts';
 import {
@@ -39,7 +40,12 @@ export class ServiceEntry implements Versioned {
   #byTransport: GroupIndex | undefined;
   #bySpoken: GroupIndex | undefined;
   #byId: IdIndex | undefined;
-  #byPort: PortIndex | undefined;
+  #byPort: ViewIndex | undefined;
+  #byName: ViewIndex | undefined;
+  /** The lower-case name of the service that the label leads to. Empty before the first instance. */
+  #owner = '';
+  /** Whether it has ever had instances of two services. */
+  #isShared = false;
 
   constructor(label: string, name: string) {
     this.label = label;
@@ -58,6 +64,7 @@ export class ServiceEntry implements Versioned {
   put(before: InstanceEntry | undefined, instance: Instance, revisions: Revisions): InstanceEntry {
     const member = instanceEntry(instance, revisions, before?.mark);
     this.#replace(before, member);
+    this.#note(nameOf(instance));
     return member;
   }
 
@@ -68,6 +75,18 @@ export class ServiceEntry implements Versioned {
   /** Every instance of the service. */
   whole(): Selection {
     return this.#whole;
+  }
+
+  /**
+   * The service that a client means by this lower-case name; undefined if it has no instance. The label leads to the
+   * service that is spelled like it, or else to the first one. It stays with that service while this entry exists,
+   * so clients never move to another service because their own has lost its instances.
+   */
+  named(name: string): ServiceEntry | undefined {
+    const isOwner = name === this.#owner || name === this.label || name === this.#owner.replaceAll('/', '-');
+    if (!this.#isShared) return isOwner ? this : undefined;
+    this.#byName ??= new ViewIndex(this, (instance) => [[nameOf(instance), instance]]);
+    return this.#byName.get(isOwner ? this.#owner : name);
   }
 
   /** `name`: a tag as a single label (`v1-2`) or in its original form (`v1.2`). `.2` selects all tags that end so. */
@@ -115,8 +134,20 @@ export class ServiceEntry implements Versioned {
    * number and protocol. Undefined if none has it. `label`: the DNS label of its name.
    */
   atPort(label: string): ServiceEntry | undefined {
-    this.#byPort ??= new PortIndex(this);
+    this.#byPort ??= new ViewIndex(this, (instance) =>
+      instance.ports === undefined ? undefined : portViews(instance),
+    );
     return this.#byPort.get(label);
+  }
+
+  #note(name: string): void {
+    if (name === this.#owner) return;
+    const isFirst = this.#owner === '';
+    this.#isShared ||= !isFirst;
+    if (!isFirst && name !== this.label) return;
+    this.#owner = name;
+    // No answer that was cached for the former owner may be used again.
+    if (!isFirst) for (const member of [...this.#whole.members()]) this.#replace(member, member);
   }
 
   #transports(): GroupIndex {
@@ -131,18 +162,28 @@ export class ServiceEntry implements Versioned {
     this.#bySpoken?.replace(before, after);
     this.#byId?.replace(before, after);
     this.#byPort?.replace(before, after);
+    this.#byName?.replace(before, after);
   }
 }
 
-/** An entry of its own for each port name, so that all other groups work within a port as well. */
-class PortIndex {
+/** As in Consul, names that differ only in case are the same. */
+function nameOf(instance: Instance): string {
+  return givenNameOf(instance).toLowerCase();
+}
+
+type ViewsOf = (instance: Instance) => Iterable<readonly [name: string, view: Instance]> | undefined;
+
+/** An entry of its own for each port name or service name, so that all other groups work within that as well. */
+class ViewIndex {
   readonly #service: ServiceEntry;
+  readonly #viewsOf: ViewsOf;
   readonly #entries = new Map<string, ServiceEntry>();
-  /** For each member with named ports: its members in those entries, by the label of the port. */
+  /** For each member that has views: its members in those entries, by their names. */
   readonly #views = new Map<InstanceEntry, Map<string, InstanceEntry>>();
 
-  constructor(service: ServiceEntry) {
+  constructor(service: ServiceEntry, viewsOf: ViewsOf) {
     this.#service = service;
+    this.#viewsOf = viewsOf;
     for (const member of service.whole().members()) this.replace(undefined, member);
   }
 
@@ -153,9 +194,10 @@ class PortIndex {
   replace(before: InstanceEntry | undefined, after: InstanceEntry | undefined): void {
     const left = before && this.#views.get(before);
     if (before !== undefined) this.#views.delete(before);
-    if (after?.instance.ports !== undefined) {
+    const wanted = after && this.#viewsOf(after.instance);
+    if (after !== undefined && wanted !== undefined) {
       const views = new Map<string, InstanceEntry>();
-      for (const [label, view] of portViews(after.instance)) {
+      for (const [label, view] of wanted) {
         const entry = this.#entries.get(label) ?? new ServiceEntry(this.#service.label, this.#service.name);
         this.#entries.set(label, entry);
         views.set(label, entry.put(left?.get(label), view, after));

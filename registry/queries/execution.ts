@@ -48,10 +48,10 @@ export function executionOf(
   const others = [resolver.home.datacenter, ...resolver.others].filter((each) => each !== datacenter);
   const nearest = catalog.routing.policyOf(labelOfService(target))?.failover ?? [];
   const targets = targetsOf(filled.value, new Set([...nearest.filter((each) => others.includes(each)), ...others]));
-  const { Near } = filled.value;
+  const { Near, Service: givenName } = filled.value;
   const execution = {
     query: { ...stored, Service: filled.value },
-    question: { service, selector, datacenter, failover: targets.filter((target) => target !== undefined) },
+    question: { service, givenName, selector, datacenter, failover: targets.filter((each) => each !== undefined) },
     targets,
     near: (Near === '_agent' || Near === '_ip' ? resolver.node : Near).toLowerCase() || undefined,
   };

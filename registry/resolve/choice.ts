@@ -58,7 +58,8 @@ export class SelectedTier implements Tier {
 
   constructor({ entry, label, place, split }: PlaceState, selector: Selector, admit: (all: Selection) => Selection) {
     const { isHome, source, zone } = place;
-    const selected = entry === undefined ? emptySelection : selector.select(entry, source.catalog, source.name);
+    const meant = entry?.named(selector.name ?? label);
+    const selected = meant === undefined ? emptySelection : selector.select(meant, source.catalog, source.name);
     this.label = label;
     this.place = place;
     this.key = selector.key;
@@ -137,7 +138,8 @@ export class Choice {
     this.ranked =
       tiers.length === 1 ? tiers.filter(({ passing }) => passing > 0) : this.#rank(states, tiers[at], nowMs);
     this.isEnough = this.ranked.length > 0 && gradeOf(this.ranked[0]!, policy) === 0;
-    this.#isLastResort = this.ranked.length === 0 && hasLastResort(policy);
+    const hasWarnings = tiers.some(({ whole }) => whole.traits.warnings > 0);
+    this.#isLastResort = this.ranked.length === 0 && hasWarnings && hasLastResort(policy);
     if (this.#isLastResort) {
       this.tiers = tiersOf(true);
       this.ranked = rankTiers(this.tiers, policy);

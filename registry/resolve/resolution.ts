@@ -8,8 +8,10 @@ import type { Choice, SelectedTier } from './choice.ts';
 import type { Selector } from './selector.ts';
 
 export interface Query {
-  /** In any spelling that leads to its DNS label, or to that of an alias. */
+  /** The name of a service or an alias, or its DNS label. */
   readonly service: string;
+  /** The name with its slashes, which `service` has as hyphens. */
+  readonly givenName?: string | undefined;
   /** Default: all instances. */
   readonly selector?: Selector | undefined;
   /** Only this datacenter, and all its zones, whatever the policy says. In lower case. */

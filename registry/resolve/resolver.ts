@@ -27,7 +27,7 @@ import {
   settled,
   type Unavailable,
 } from './resolution.ts';
-import { type Selector, wholeService } from './selector.ts';
+import { type Selector, spelled, wholeService } from './selector.ts';
 
 const sweepMs = 10_000;
 /** A cached answer is no question, so none is valid for longer. Subscriptions linger for longer. */
@@ -64,8 +64,8 @@ export class Resolver implements Versioned {
   readonly #placements: Placements;
   readonly #watches = new Set<Watch>();
   #timers: readonly Timer[] = [];
-  /** The revisions of our cluster and of the others when one of our aliases last changed. */
-  #aliasChange = { own: 0, remote: new Map<string, number>() };
+  /** The revisions of our cluster and of the others when one of our aliases or shares of zero last changed. */
+  #answersChange = { own: 0, remote: new Map<string, number>() };
   #routingVersion = 0;
   #states = '';
   #isClosed = false;
@@ -126,8 +126,10 @@ export class Resolver implements Versioned {
   resolve(query: Query, mayWait: false): Known | Unavailable;
   resolve(query: Query, mayWait?: boolean): Resolution;
   resolve(query: Query, mayWait = true): Resolution {
-    const [service, { selector = wholeService }] = [this.serviceOf(query.service), query];
+    const service = this.serviceOf(query.service);
     const label = labelOfService(service);
+    const name = service === query.service ? (query.givenName ?? service) : service;
+    const selector = spelled(query.selector ?? wholeService, name, label);
     const datacenter = this.#pinnedTo(query);
     if (datacenter !== undefined && query.failover !== undefined) {
       return this.#resolveInOrder({ service, selector }, [datacenter, ...query.failover], mayWait);
@@ -179,13 +181,13 @@ export class Resolver implements Versioned {
   }
 
   /**
-   * The index for the revision of a service in a datacenter. Our aliases apply there too, but change none of its
-   * revisions. So each change of one counts as a change of all its services, and raises all later indexes.
+   * The index for the revision of a service in a datacenter. Our aliases and splits apply there too, but change
+   * none of its revisions. So each change of one counts as a change of all its services, and raises all later indexes.
    */
   indexIn(datacenter: string, revision: number): number {
     const source = this.#sourceOf(datacenter);
     if (source === undefined || source === this.#own) return revision;
-    const { own, remote } = this.#aliasChange;
+    const { own, remote } = this.#answersChange;
     // A cluster that was restored has smaller revisions again.
     return own + Math.max(revision, Math.min(remote.get(datacenter) ?? 0, source.catalog.revision));
   }
@@ -313,11 +315,11 @@ export class Resolver implements Versioned {
   }
 
   #followRouting(): void {
-    const { aliasRevision } = this.#own.catalog.routing;
-    const hasNewAliases = aliasRevision !== this.#aliasChange.own;
-    if (hasNewAliases) {
+    const { answersRevision } = this.#own.catalog.routing;
+    const hasNewAnswers = answersRevision !== this.#answersChange.own;
+    if (hasNewAnswers) {
       const remote = new Map(this.#all().map(({ catalog, name }) => [name, catalog.revision]));
-      this.#aliasChange = { own: aliasRevision, remote };
+      this.#answersChange = { own: answersRevision, remote };
     }
     this.#placements.reconsider();
     const hasPolicies = this.#own.catalog.routing.policies.size > 0;
@@ -328,7 +330,7 @@ export class Resolver implements Versioned {
       if (!this.#watches.has(watch)) continue;
       const source = this.#sourceOf(watch.datacenter);
       if (source !== watch.source) this.#attach(watch, source);
-      else if (!hasNewAliases) continue;
+      else if (!hasNewAnswers) continue;
       watch.listener();
     }
   }

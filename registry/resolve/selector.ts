@@ -16,6 +16,8 @@ export interface Selector {
   readonly key: string;
   /** For operators, if it selects by tags. */
   readonly tag?: string;
+  /** The lower-case name of the service, if the client has not asked by its label. */
+  readonly name?: string;
   /** It names instances of one datacenter, so it has no zone and does not fail over. */
   readonly isPinned?: true;
   /** It looks at the nodes of the catalog. */
@@ -69,6 +71,12 @@ export function atPort(selector: Selector, label: string | undefined): Selector 
 /** The same for a name as a person writes it; undefined or empty for the default port. */
 export function atPortNamed(selector: Selector, name: string | undefined): Selector {
   return atPort(selector, name ? dnsLabel(name) : undefined);
+}
+
+/** The same for a client that has spelled the service like this. `a.b` is another service than `a-b`, which is its label. */
+export function spelled(selector: Selector, name: string, label: string): Selector {
+  const lower = name === label ? label : name.toLowerCase();
+  return lower === label ? selector : { ...selector, key: `name ${lower} ${selector.key}`, name: lower };
 }
 
 /** `key` and `tag`: as in `Selector`. */

@@ -52,6 +52,12 @@ export function byPriority<T extends Candidate>(candidates: readonly T[]): reado
   return [...groups].sort(([a], [b]) => a - b).map(([, equals]) => equals);
 }
 
+/** The candidates with the best priority. */
+export function bestOf<T extends Candidate>(candidates: readonly T[]): readonly T[] {
+  const best = candidates.reduce((lowest, { instance }) => Math.min(lowest, instance.priority), Infinity);
+  return candidates.filter(({ instance }) => instance.priority === best);
+}
+
 function portionsOf<T extends Candidate>(candidates: readonly T[], split: Split): Portion<T>[] {
   const { priority } = candidates[0]!.instance;
   const parts = [...grouped(candidates, ({ instance }) => tagShareOf(instance, split))]

@@ -53,7 +53,7 @@ export function demandsOf(
     fallbacks: fallbacks.length === 0 ? undefined : fallbacks,
     caller,
   };
-  // In DNS, `a.b` and `a-b` are one service. The API tells them apart.
+  // DNS knows `a.b` by its label, and the API does not.
   const spelling = how === 'api' && direct === undefined && name === label ? query.service.toLowerCase() : undefined;
   const isKnown = kind !== 'unavailable';
   if (!tiers.some(({ whole }) => hasName(whole, spelling))) {

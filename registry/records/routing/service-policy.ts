@@ -31,9 +31,9 @@ function warningRule(name: string): field.Field<WarningRule> {
   return v.picklist(warningRules, `field ${name} must be one of ${warningRules.join(', ')}`);
 }
 
-/** The rule for warnings of the node in a policy that names none. `skip` is stored also if nobody chose it. */
-export function impliedNodeWarning(warning: WarningRule): WarningRule {
-  return warning === 'skip' ? 'use' : warning;
+/** The rule for warnings of the node in a stored policy that names none. With `skip`, its writer may have chosen nothing. */
+function impliedNodeWarning(warning: WarningRule | undefined): WarningRule {
+  return warning === undefined || warning === 'skip' ? 'use' : warning;
 }
 
 /** The failover policy of a service. Missing fields have their defaults. */
@@ -52,11 +52,15 @@ export const policyRecords = declareRecord({
       failover: v.optional(failoverNames, []),
       /** How long a nearer zone or datacenter must have had enough before clients go back to it. */
       failbackMs: v.optional(wholeNumber('failbackMs', 0), 10_000),
-      warning: v.optional(warningRule('warning'), 'skip'),
+      warning: v.optional(warningRule('warning')),
       /** For instances whose only warnings are those of their node. */
       nodeWarning: v.optional(warningRule('nodeWarning')),
     }),
-    (policy) => ({ ...policy, nodeWarning: policy.nodeWarning ?? impliedNodeWarning(policy.warning) }),
+    (policy) => ({
+      ...policy,
+      warning: policy.warning ?? 'last',
+      nodeWarning: policy.nodeWarning ?? impliedNodeWarning(policy.warning),
+    }),
   ),
   bytesMax: settingsBytesMax,
   unreadable: 'absent',
@@ -66,22 +70,29 @@ export type ServicePolicy = RecordOf<typeof policyRecords>;
 export const policyDefaults: ServicePolicy = policyRecords.parse('{}')!;
 
 /** `own zone, then this datacenter, then dc2; enough is 2 passing` */
-export function policyText(
-  { failover, minInstances, nodeWarning, preferZone, warning }: ServicePolicy,
-  words: Wording = scriptWords,
-): string {
+export function policyText(policy: ServicePolicy, words: Wording = scriptWords): string {
+  const { failover, minInstances, preferZone } = policy;
   const places = [...(preferZone ? ['own zone'] : []), 'this datacenter', ...failover];
   const where =
     places.length === 1
       ? 'all of this datacenter'
       : `${places.join(', then ')}; ${words('enough is N passing').replace('N', String(minInstances))}`;
-  return (
-    where + warningTexts[warning] + (nodeWarning === impliedNodeWarning(warning) ? '' : nodeWarningTexts[nodeWarning])
-  );
+  const { nodeWarning, warning } = chosenWarningRules(policy);
+  return where + (warning ? warningTexts[warning] : '') + (nodeWarning ? nodeWarningTexts[nodeWarning] : '');
+}
+
+/** The rules that a user must name to get this policy. One who names only `warning` sets both. */
+export function chosenWarningRules({
+  nodeWarning,
+  warning,
+}: ServicePolicy): Partial<Pick<ServicePolicy, 'nodeWarning' | 'warning'>> {
+  if (warning === nodeWarning) return { warning };
+  if (warning !== policyDefaults.warning) return { warning, nodeWarning };
+  return nodeWarning === policyDefaults.nodeWarning ? {} : { nodeWarning };
 }
 
 const warningTexts: Readonly<Record<WarningRule, string>> = {
-  skip: '',
+  skip: '; a warning takes an instance out',
   last: '; instances with a warning if no other passes',
   use: '; a warning counts as passing',
 };

@@ -58,6 +58,13 @@ export function splitText(split: Split): string {
   return split.map(({ tag, percent }) => `${tag}=${percent}`).join(' ');
 }
 
+/** Equal for splits that give the same instances a share of zero, and empty if there can be none. */
+export function zeroSharesText(split: Split): string {
+  const hasReserve = remainderOf(split) === 0;
+  if (!hasReserve && split.every(({ percent }) => percent > 0)) return '';
+  return JSON.stringify([hasReserve, split.map(({ percent, tag }) => [tag, percent === 0])]);
+}
+
 function toHundredth(percent: number): number {
   return Math.round(percent * 100) / 100 || 0;
 }

@@ -369,6 +369,47 @@ test('services whose names look the same in DNS stay apart', async (t) => {
   t.deepEqual(ids((await get('health/service/a+b')).json), [], 'no such service');
 });
 
+test('a service with a slash in its name stays apart from the one with a hyphen', async (t) => {
+  const { put, get } = await reading(t);
+  const found = async (name: string) => ids((await get(`health/service/${name}`)).json);
+  await put('team-db', '1', web('1', { service: 'team-db', givenName: 'team/db' }));
+  t.deepEqual([await found('team/db'), await found('team-db')], [['1'], ['1']], 'the catalog lists it with a hyphen');
+  await put('team-db', '2', web('2', { service: 'team-db' }));
+  for (const query of ['', '?policy']) {
+    t.deepEqual([await found(`team/db${query}`), await found(`team-db${query}`)], [['1'], ['2']]);
+  }
+});
+
+test('?passing lacks the instances with a share of zero, unless the client asks for a tag', async (t) => {
+  const { block, clock, cluster, get, put } = await reading(t);
+  await put('web', 'old', web('old', { tags: [] }));
+  await put('web', 'new', web('new', { tags: ['canary'] }));
+  const found = async (query: string) => ids((await get(`health/service/web?${query}`)).json);
+  /** Returns what a client that has been waiting gets. */
+  const split = async (name: string, percent: number) => {
+    const { index } = await get('health/service/web?passing');
+    const { answer } = await block(`health/service/web?passing&index=${index}`);
+    cluster.etcd.put(`/rollcall/routing/rules/${name}`, JSON.stringify({ split: [{ tag: 'canary', percent }] }));
+    await clock.runFor(100);
+    return ids((await answer).json);
+  };
+  t.deepEqual(await split('*', 0), ['old']);
+  const filter = (text: string) => `passing&filter=${encodeURIComponent(text)}`;
+  for (const [query, expected] of [
+    ['passing', ['old']],
+    [filter('"beta" not in Service.Tags'), ['old']],
+    [filter('"canary" in Service.Tags'), ['new']],
+    ['passing&tag=canary', ['new']],
+    ['passing=false', ['new', 'old']],
+  ]) {
+    t.deepEqual(await found(query), expected, query);
+  }
+  t.deepEqual(await split('web', 10), ['new', 'old']);
+  t.deepEqual(await split('web', 100), ['new']);
+  await put('web', 'new', web('new', { tags: ['canary'], status: 'draining' }));
+  t.deepEqual(await found('passing'), ['old'], 'the reserve');
+});
+
 test('answers that take long leave other work its turn of the event loop', async (t) => {
   const { clock, get, put } = await reading(t);
   await put('web', '1', web('1'));

@@ -30,7 +30,8 @@ const glueOctets = 16;
 function cutTo(count: number, octetsMax: number, mayTruncate = true) {
   const answer: Answer = { rcode: 0, dependsOn: undefined, authority: [], answers: srvRecords(count) };
   const fitted = fitAnswer(question, answer, { writer: new MessageWriter(), octetsMax, mayTruncate, client: 1 });
-  return { ...fitted, decoded: decodeMessage(Buffer.from(fitted.message, 'latin1')) };
+  const [only] = fitted.encoded;
+  return { ...fitted, ...only, decoded: decodeMessage(Buffer.from(only.message, 'latin1')) };
 }
 
 test('what fits exactly is complete, one octet less costs the last glue record and no TC', (t) => {

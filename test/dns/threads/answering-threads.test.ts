@@ -114,6 +114,20 @@ testThreads('all threads give the same answers, also truncated ones, and follow 
   t.deepEqual([...new Set(expired.map(({ rcode }) => rcode))], [2]);
 });
 
+testThreads('all threads draw the side of a split for each answer', async (t) => {
+  const { zone, threads, port, grow } = await threaded(t);
+  await grow();
+  zone.put('/rollcall/services/web/new', { address: '10.9.9.9', port: 80, tags: ['canary'] });
+  zone.put('/rollcall/routing/rules/web', { split: [{ tag: 'canary', percent: 50 }] });
+  zone.resolver.update();
+  threads.update();
+  await askFromMany(port, 'web.service', 'A');
+  const messages = await askFromMany(port, 'web.service', 'A');
+  const ofCanary = messages.filter(({ answer }) => answer.some((record) => record.endsWith(' 10.9.9.9')));
+  t.is(differentAnswers(messages).length, 2);
+  t.true(Math.abs(ofCanary.length - messages.length / 2) <= 4, `${ofCanary.length} of ${messages.length}`);
+});
+
 testThreads('the counters include those of other threads, each query once', async (t) => {
   const { threads, port, grow } = await threaded(t);
   await grow();

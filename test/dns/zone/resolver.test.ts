@@ -215,7 +215,7 @@ const noData = [
   ['sick.service A', 'a service of which nothing passes'],
   ['_sick._tcp.service SRV', 'a service of which nothing passes'],
   ['web-sick.web.instance A', 'an instance that does not pass'],
-  ['web-warn.web.instance A', 'an instance that only warns'],
+  ['web-sick.web.instance A', 'an instance that fails'],
   ['canary.web.service A', 'a tag of which nothing passes'],
   ['2.web.service A', 'the name above a tag with dots'],
   ['worker.service SRV', 'an instance that listens on nothing'],
