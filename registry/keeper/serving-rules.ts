@@ -98,7 +98,7 @@ export class ServingRules {
     return noSplit;
   }
 
-  /** Whether the plain name may lead to `held`, but not to a successor that has all its tags. */
+  /** Whether the plain name may lead to `held`, but not to its successor. */
   hidesSuccessor({ held, successor }: Replacement): boolean {
     const split = this.splitOf(held.service);
     if (split === undefined) return successor.tags.some((tag) => !held.tags.includes(tag));

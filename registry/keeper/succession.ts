@@ -3,10 +3,15 @@
 // silent in the same outage and returns does neither: it only takes its own place again. Nor is one
 // a successor that was serving already, and has only restarted or moved to another address.
 //
+// Successors are counted twice, and either count ends a hold: all of them against all missing instances,
+// because tags such as those of zones differ between a primary and its standby; and those that take over
+// the tags of the held instance against the instances that are missing with these.
+//
 // Worked example: web-1, web-2 and web-3 are held. web-1 returns -> two are missing. web-4 begins
 // to serve -> nothing says which of the two it replaces. web-5 begins to serve -> both holds end.
 
 import { addressOctets } from '../../common/host/address-octets.ts';
+import { fixedTags } from '../records/instances/checked-tags.ts';
 import type { Instance } from '../records/instances/instance.ts';
 import { identityOfKey } from '../records/layouts/instance-slot.ts';
 
@@ -239,24 +244,29 @@ export class Succession {
       if (departure.service !== service || role === undefined || !isMissing) continue;
       missing.set(nameOf(role), (missing.get(nameOf(role)) ?? 0) + 1);
     }
+    const missingCount = [...missing.values()].reduce((sum, count) => sum + count, 0);
     const successors = new Map<string, typeof newcomers>();
     return [...holds].flatMap(([key, { instance: held }]) => {
       const role = nameOf(held.tags);
       const found =
-        successors.get(role) ??
-        newcomers.filter(
-          ({ instance, before }) =>
-            covers(instance.tags, held.tags) &&
-            !covers(before, held.tags) &&
-            !this.#isHidden({ held, successor: instance }),
-        );
+        successors.get(role) ?? newcomers.filter(({ instance }) => !this.#isHidden({ held, successor: instance }));
       successors.set(role, found);
+      const begun = found.filter(({ before }) => before === undefined);
       const hasMoved =
-        held.node !== '' && found.some(({ instance }) => instance.id === held.id && instance.node === held.node);
-      const added = found.filter(({ former }) => !covers(former, held.tags));
-      return hasMoved || added.length >= (missing.get(role) ?? 1) ? [key] : [];
+        held.node !== '' && begun.some(({ instance }) => instance.id === held.id && instance.node === held.node);
+      const added = begun.filter(({ former }) => former === undefined);
+      const heirs = found.filter(({ before, former, instance }) => inherits(instance.tags, before ?? former, held));
+      return hasMoved || added.length >= Math.max(1, missingCount) || heirs.length >= (missing.get(role) ?? 1)
+        ? [key]
+        : [];
     });
   }
+}
+
+/** Whether an instance that had the role `before` has taken over the tags of `held`. yield-tags.ts has those of checks. */
+function inherits(tags: readonly string[], before: Role, held: Instance): boolean {
+  if (covers(tags, held.tags)) return !covers(before, held.tags);
+  return before !== undefined && fixedTags(held).some((tag) => tags.includes(tag) && !before.includes(tag));
 }
 
 /** The same text for instances that clients reach at the same socket; undefined without a port. */

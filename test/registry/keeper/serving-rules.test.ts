@@ -84,7 +84,8 @@ test('an instance that was drained during its hold is no successor when it retur
 
 test('a warning counts as the policy of the service says, or else that of all services', async (t) => {
   const rows = [
-    { policies: {}, lost: warning, other: undefined, isHeld: false },
+    { policies: {}, lost: warning, other: undefined, isHeld: true },
+    { policies: { '*': 'skip' }, lost: warning, other: undefined, isHeld: false },
     { policies: {}, lost: {}, other: warning, isHeld: true },
     { policies: { '*': 'use' }, lost: warning, other: undefined, isHeld: true },
     { policies: { '*': 'use' }, lost: {}, other: warning, isHeld: false },

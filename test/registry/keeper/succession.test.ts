@@ -88,12 +88,27 @@ test('a hold ends when a standby begins to serve, or a new instance does', async
   t.deepEqual(await web(world), [1], 'the first one takes over again');
 });
 
-test('a successor has the tags of the instance, which one that returns may have gained', async (t) => {
+test('a standby that begins to serve ends the hold of its primary, whatever their tags', async (t) => {
+  const world = await fleet(t, { tags: ['zone-1'] }, { tags: ['zone-2'], ...critical });
+  world.silence(1);
+  t.deepEqual(await web(world, 20_000), [1]);
+  world.write(2, { tags: ['zone-2'] });
+  t.deepEqual(await web(world), [2]);
+});
+
+test('an instance that returns is a successor only if it takes over a tag of the held one', async (t) => {
+  const world = await silentFleet(t, { tags: ['primary', 'zone-1'] }, { tags: ['replica', 'zone-2'] });
+  world.agent(2, { tags: ['replica', 'zone-2'] });
+  t.deepEqual(await web(world), [1, 2]);
+  world.write(2, { tags: ['replica', 'zone-2', 'v2'] });
+  t.deepEqual(await web(world), [1, 2]);
+  world.write(2, { tags: ['primary', 'zone-2'] });
+  t.deepEqual(await web(world), [2]);
+});
+
+test('a successor with the tags of one of several held instances ends only that hold', async (t) => {
   const world = await silentFleet(t, { tags: ['primary'] }, { tags: ['replica'] });
-  world.agent(2, { tags: ['replica'] });
-  world.agent(3, { tags: ['replica'] });
-  t.deepEqual(await web(world), [1, 2, 3]);
-  world.write(2, { tags: ['primary'] });
+  world.agent(3, { tags: ['primary'] });
   t.deepEqual(await web(world), [2, 3]);
 });
 

@@ -88,7 +88,11 @@ export class HoldModel {
         [...some].filter((it) => !this.#isMarked(it) && this.#canReplace(it, subject));
       const hasMoved = serving(successors).some(({ offer }) => offer === subject.offer);
       const all = new Set(this.#missing(subject.service).flatMap(([, expiry]) => serving(expiry.successors)));
-      if (hasMoved || (all.size > 0 && all.size >= missing.length)) subject.live.excuse('replaced');
+      const heirs = [...all].filter(({ offer }) => subject.offer.tags.every((tag) => offer.tags.includes(tag)));
+      const allMissing = this.#missing(subject.service).filter(([{ live }]) => Number.isFinite(live.dueMs));
+      const isEnough = (count: number, { length }: readonly unknown[]): boolean => count > 0 && count >= length;
+      if (hasMoved || isEnough(heirs.length, missing) || isEnough(all.size, allMissing))
+        subject.live.excuse('replaced');
     }
   }
 
@@ -106,8 +110,7 @@ export class HoldModel {
   }
 
   #canReplace(successor: Subject, held: Subject): boolean {
-    const hasTags = held.offer.tags.every((tag) => successor.offer.tags.includes(tag));
-    return hasTags && (this.#isHidden(held) || !this.#isHidden(successor));
+    return this.#isHidden(held) || !this.#isHidden(successor);
   }
 
   #isHidden({ offer, service }: Subject): boolean {
