@@ -116,7 +116,7 @@ export function openAgent(options: OpenAgentOptions): OpenedAgent {
         holder,
         claim,
         onDenied,
-        merge: (key, stored) => agent.table.adoptTags(key, stored),
+        tagOwner: agent.table,
       });
       registrar = started;
       void sourcesRead.then(() => publish(started));

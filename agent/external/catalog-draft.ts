@@ -3,7 +3,6 @@
 // it.
 
 import { toWrite } from '../../access/acl/rights.ts';
-import type { TxnParts } from '../../common/wire/api/txn.ts';
 import type { Revisions } from '../../registry/catalog/selection.ts';
 import { givenNameOf, type Instance } from '../../registry/records/instances/instance.ts';
 import { instanceKey, nodeKey } from '../../registry/records/layouts/key-layout.ts';
@@ -17,7 +16,7 @@ import { changeNeeds, namedNeeds, removalNeeds } from './change-needs.ts';
 import { type ExternalNode, type ExternalRemoval, withoutRemoved, withRegistration } from './external-node.ts';
 import { readBody, setByAgent } from './external-nodes.ts';
 import { readExternalRegistration, readExternalRemoval, scopeFields } from './read-external.ts';
-import { changeOf, type StoredNode } from './stored-node.ts';
+import { changeOf, type NodeChange, type StoredNode } from './stored-node.ts';
 
 export const catalogKinds = ['Node', 'Service', 'Check'] as const;
 
@@ -138,9 +137,13 @@ export class CatalogDraft {
   }
 
   /** What writes the changes, unless others have changed the same. */
-  get parts(): TxnParts {
+  get parts(): NodeChange {
     const changes = [...this.#nodes.values()].map(({ before, after }) => changeOf(before, after));
-    return { compare: changes.flatMap((each) => each.compare), success: changes.flatMap((each) => each.success) };
+    return {
+      compare: changes.flatMap((each) => each.compare),
+      success: changes.flatMap((each) => each.success),
+      overrides: changes.flatMap((each) => each.overrides),
+    };
   }
 }
 

@@ -7,6 +7,7 @@ import * as field from '../../common/records/fields.ts';
 import { jsonAs, parseJson } from '../../common/runtime/json-in.ts';
 import type { RequestOp } from '../../common/wire/api/generated/messages.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
+import { tagOverrideRecords } from '../../registry/records/nodes/tag-override.ts';
 import { Refusal } from '../refusal.ts';
 import { RegisteredBytes, type RoomOptions, type Share, shareOf } from '../state/registered-bytes.ts';
 import type { StoredNode } from './stored-node.ts';
@@ -80,7 +81,7 @@ export class CatalogRoom {
       if (requestDeleteRange !== undefined) replace(requestDeleteRange.key.toString('latin1'), undefined);
     }
     for (const { requestPut } of operations) {
-      if (requestPut === undefined) continue;
+      if (requestPut === undefined || requestPut.key.toString().startsWith(tagOverrideRecords.prefix)) continue;
       const [key, text] = [requestPut.key.toString('latin1'), requestPut.key.toString()];
       const fields = parseJson(recordFields, requestPut.value);
       const stored = before.find(({ keys }) => keys.has(text))?.keys.get(text);

@@ -15,7 +15,7 @@ export function namedNeeds(before: ExternalNode, { checks, name, service }: Exte
     const owner = serviceId === service?.id ? service : before.instances.get(serviceId);
     return owner === undefined ? node : toChange(owner);
   });
-  const replaced = service && before.instances.get(service.id);
+  const replaced = service && (before.instances.get(service.id) ?? before.failed?.instances.get(service.id));
   return [...[service, replaced].flatMap((it) => (it === undefined ? [] : toChange(it))), ...ofChecks];
 }
 

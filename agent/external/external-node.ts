@@ -20,6 +20,10 @@ export interface ExternalNode {
   readonly instances: ReadonlyMap<string, Instance>;
   /** Instances whose lease has expired, and which the keeper holds. */
   readonly held: readonly Instance[];
+  /** For a failed host: the node as it was when its lease expired. */
+  readonly failed?: ExternalNode | undefined;
+  /** The instances of an agent, with the tags that this change has given them. */
+  readonly retagged?: readonly Instance[];
 }
 
 export interface ExternalRegistration {
@@ -57,6 +61,10 @@ export function withRegistration(
   wallMs: number,
 ): RegistrationResult {
   if (hasAgent(before)) return withTags(before, change);
+  if (change.service && before.failed?.instances.get(change.service.id)?.enableTagOverride) {
+    const result = withTags(before.failed, change, true);
+    return 'problem' in result ? result : { ...result, after: { ...before, retagged: result.after.retagged! } };
+  }
   const node = (change.keepsNode ? before.node : undefined) ?? change.node;
   if (node === undefined) return { problem: `Node: there is no node ${JSON.stringify(change.name)}` };
   const instances = new Map(before.instances);
@@ -76,10 +84,14 @@ export function withRegistration(
   return { after: { ...before, ...settled({ ...node, checks: nodeChecks }, instances, wallMs) }, ignored: [] };
 }
 
-/** The one change that an agent accepts from others: the tags of a service with `EnableTagOverride`. */
+/**
+ * The one change that an agent accepts from others: the tags of a service with `EnableTagOverride`. If its host
+ * `hasFailed`, the last record does not show whether they have been changed since.
+ */
 function withTags(
   before: ExternalNode,
   { checks, keepsNode, node, service }: ExternalRegistration,
+  hasFailed = false,
 ): RegistrationResult {
   const own = service && before.instances.get(service.id);
   const refusal = `Node: ${before.node?.name} has an agent, which registers its services`;
@@ -102,9 +114,10 @@ function withTags(
     'Service.Weights': service.weight !== 1 && service.weight !== own.weight,
     Checks: checks.length > 0,
   }).flatMap(([field, isIgnored]) => (isIgnored ? field : []));
-  if (tagsMark(service.tags) === tagsMark(own.tags)) return { after: before, ignored };
+  if (tagsMark(service.tags) === tagsMark(own.tags) && !hasFailed) return { after: before, ignored };
   const tagged = { ...own, tags: service.tags, replacedTags: own.replacedTags ?? tagsMark(own.tags) };
-  return { after: { ...before, instances: new Map(before.instances).set(own.id, tagged) }, ignored };
+  const retagged = [...(before.retagged ?? []).filter(({ id }) => id !== own.id), tagged];
+  return { after: { ...before, instances: new Map(before.instances).set(own.id, tagged), retagged }, ignored };
 }
 
 /** The named ports without their protocols, which Consul's format does not have. */

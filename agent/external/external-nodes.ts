@@ -9,7 +9,7 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { shellWord } from '../../common/shell-word.ts';
 import type { MaybePromise } from '../../common/wire/api/call.ts';
 import { type RequestOp, TxnRequest, type TxnResponse } from '../../common/wire/api/generated/messages.ts';
-import type { TxnParts } from '../../common/wire/api/txn.ts';
+import { onlyIf } from '../../common/wire/api/txn.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
 import { type ChangeNote, noteOperation, withOptionalNote } from '../../registry/records/journal/change-note.ts';
@@ -23,7 +23,7 @@ import { changeNeeds, namedNeeds, removalNeeds } from './change-needs.ts';
 import { type ExternalNode, withoutRemoved, withRegistration } from './external-node.ts';
 import { readExternalRegistration, readExternalRemoval } from './read-external.ts';
 import { type HolderSources, removalProblem } from './running-holder.ts';
-import { changeOf, readStoredNode, type StoredNode } from './stored-node.ts';
+import { changeOf, type NodeChange, readStoredNode, type StoredNode } from './stored-node.ts';
 
 /** etcd's default --max-txn-ops is 128. A node with more services takes several transactions. */
 const keysPerTransaction = 100;
@@ -131,11 +131,14 @@ export class ExternalNodes {
     });
   }
 
-  async #write({ compare, success }: TxnParts, note: ChangeNote): Promise<{ succeeded: boolean; revision: number }> {
+  async #write(
+    { compare, overrides, success }: NodeChange,
+    note: ChangeNote,
+  ): Promise<{ succeeded: boolean; revision: number }> {
     let revision = 0;
     for (let start = 0; start < success.length; start += keysPerTransaction) {
       const end = start + keysPerTransaction;
-      const parts = { compare: compare.slice(start, end), success: success.slice(start, end) };
+      const parts = { compare: compare.slice(start, end), success: success.slice(start, end), overrides };
       const { header, succeeded } = await this.#call(parts, noteOperation(this.#options.node, note));
       revision = header?.revision ?? 0;
       if (!succeeded) return { succeeded, revision };
@@ -143,8 +146,8 @@ export class ExternalNodes {
     return { succeeded: true, revision };
   }
 
-  #call({ compare, success }: TxnParts, note: RequestOp): Promise<TxnResponse> {
-    return withOptionalNote(note, (notes) =>
+  #call({ compare, overrides, success }: NodeChange, note: RequestOp): Promise<TxnResponse> {
+    return withOverridesAndNote(overrides, note, (notes) =>
       this.#options.service.txn(
         TxnRequest.create({ compare: [...compare], success: [...success, ...notes] }),
         outgoingCall({ timeoutMs: callTimeoutMs }),
@@ -164,6 +167,16 @@ export class ExternalNodes {
     const advice = `to allow it: rollcall auth setup ${words.join(' ')}`;
     return refuseWith(error, `the user of this agent may not write the keys of that node; ${advice}`);
   }
+}
+
+/** Calls `change` with as many of the optional operations as the cluster takes. */
+export function withOverridesAndNote<Result>(
+  overrides: readonly RequestOp[],
+  note: RequestOp | undefined,
+  change: (optional: readonly RequestOp[]) => MaybePromise<Result>,
+): Promise<Result> {
+  const together = overrides.length > 1 ? onlyIf([], ...overrides) : overrides[0];
+  return withOptionalNote(note, (notes) => withOptionalNote(together, (kept) => change([...kept, ...notes])));
 }
 
 /** A change has the state of the instance as its cause, a deletion has none. */

@@ -4,7 +4,7 @@
 
 import type { RequestOp } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { isUnchanged, putWith, remove, type TxnParts } from '../../common/wire/api/txn.ts';
+import { isUnchanged, put, putWith, remove, type TxnParts } from '../../common/wire/api/txn.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { InstanceEntry, Revisions } from '../../registry/catalog/selection.ts';
 import { readKeys, type StoredKey } from '../../registry/publish/record-calls.ts';
@@ -12,6 +12,7 @@ import { type Instance, instanceBytesMax } from '../../registry/records/instance
 import { instanceKey, nodeKey, parseInstance } from '../../registry/records/layouts/key-layout.ts';
 import { heldKey } from '../../registry/records/leases/held-record.ts';
 import { parseNodeValue } from '../../registry/records/nodes/node.ts';
+import { tagOverrideKey, tagOverrideRecords } from '../../registry/records/nodes/tag-override.ts';
 import { Refusal } from '../refusal.ts';
 import { type ExternalNode, externalRecords, hasAgent } from './external-node.ts';
 
@@ -50,7 +51,14 @@ export async function readStoredNode(service: Service, catalog: Catalog, name: s
     { createRevision, modRevision: Math.max(modRevision, keys.get(key)?.modRevision ?? 0) },
   ]);
   const node = parsed !== undefined && 'node' in parsed ? parsed.node : undefined;
-  return { node, instances, held, keys, revisions: new Map(revisions) };
+  return { node, instances, held, failed: failedNode(catalog, name, held), keys, revisions: new Map(revisions) };
+}
+
+function failedNode(catalog: Catalog, name: string, held: readonly Instance[]): ExternalNode | undefined {
+  const node = catalog.failed.node(name);
+  if (node === undefined) return undefined;
+  const dropped = catalog.failed.instances().flatMap(({ instance }) => (instance.node === node.name ? instance : []));
+  return { node, instances: new Map([...dropped, ...held].map((instance) => [instance.id, instance])), held: [] };
 }
 
 /** By key. */
@@ -65,8 +73,16 @@ function membersOn(catalog: Catalog, name: string): ReadonlyMap<string, Instance
   return members;
 }
 
+export interface NodeChange extends TxnParts {
+  /**
+   * Keep new tags beyond the lease of a running agent. A failover must not fail because the store has no room
+   * or no permission for them, so they are written like notes.
+   */
+  readonly overrides: readonly RequestOp[];
+}
+
 /** One condition and one operation for each key that changes. Throws a Refusal. */
-export function changeOf(before: StoredNode, after: ExternalNode): TxnParts {
+export function changeOf(before: StoredNode, after: ExternalNode): NodeChange {
   const [old, wanted] = [externalRecords(before), externalRecords(after)];
   for (const value of wanted.values()) {
     if (Buffer.byteLength(value) <= instanceBytesMax) continue;
@@ -74,7 +90,9 @@ export function changeOf(before: StoredNode, after: ExternalNode): TxnParts {
   }
   const changed = [...new Set([...old.keys(), ...wanted.keys()])].filter((key) => old.get(key) !== wanted.get(key));
   const released = before.held.filter((instance) => !after.held.includes(instance));
-  const compared = [...changed, ...released.map(({ service, slot }) => instanceKey(service, slot))];
+  const { retagged = [] } = after;
+  const [ofRunning, ofFailed] = hasAgent(after) ? [retagged, []] : [[], retagged];
+  const compared = [...changed, ...[...released, ...ofFailed].map(({ service, slot }) => instanceKey(service, slot))];
   // The record of an agent stays under its lease.
   const keepsLease = (key: string): boolean => hasAgent(after) && before.keys.has(key);
   return {
@@ -82,8 +100,15 @@ export function changeOf(before: StoredNode, after: ExternalNode): TxnParts {
     success: [
       ...changed.map((key) => operation(key, wanted.get(key), keepsLease(key))),
       ...released.map(({ service, slot }) => remove(heldKey(service, slot))),
+      ...ofFailed.map(overrideOf),
     ],
+    overrides: ofRunning.map(overrideOf),
   };
+}
+
+function overrideOf({ id, replacedTags, service, slot, tags }: Instance): RequestOp {
+  const record = { id, tags: [...tags], replaced: replacedTags! };
+  return put(tagOverrideKey(instanceKey(service, slot)), tagOverrideRecords.format(record));
 }
 
 function operation(key: string, value: string | undefined, ignoreLease: boolean): RequestOp {

@@ -6,12 +6,12 @@ import { retryOnConflict } from '../../common/client/conflicts.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { ReadOptions } from '../../registry/kv/kv-reads.ts';
 import type { KvOperation, KvOutcome, KvResult } from '../../registry/kv/run-operations.ts';
-import { noteOperation, withOptionalNote } from '../../registry/records/journal/change-note.ts';
+import { noteOperation } from '../../registry/records/journal/change-note.ts';
 import type { KvStore } from '../kv/kv-store.ts';
 import { Refusal } from '../refusal.ts';
 import type { Caller } from '../requests/caller.ts';
 import { CatalogDraft, type CatalogOperation, nodeNameIn, removalIn } from './catalog-draft.ts';
-import { type ExternalNodesOptions, noteBy } from './external-nodes.ts';
+import { type ExternalNodesOptions, noteBy, withOverridesAndNote } from './external-nodes.ts';
 import { removalProblem } from './running-holder.ts';
 import { listedNode, readStoredNode, type StoredNode } from './stored-node.ts';
 
@@ -108,7 +108,7 @@ export class Transactions {
     const note = noteOperation(node, noteBy(by, node, isRemoval));
     const hasRoom = parts.success.length > 0 && parts.success.length + keys.length < notedMax;
     const write = async (): Promise<KvOutcome | undefined> => {
-      const outcome = await withOptionalNote(hasRoom ? note : undefined, (notes) =>
+      const outcome = await withOverridesAndNote(parts.overrides, hasRoom ? note : undefined, (notes) =>
         store.attempt(keys, { ...parts, success: [...parts.success, ...notes] }, { isStale }),
       );
       if (outcome !== undefined) await registry.reached(outcome.revision ?? 0, shownWithinMs);

@@ -9,10 +9,11 @@ import type { Locality } from '../../registry/records/instances/locality.ts';
 import { absentAddressCheckId } from '../../registry/records/instances/verdict-advice.ts';
 import type { ChangeNote } from '../../registry/records/journal/change-note.ts';
 import { parseInstance } from '../../registry/records/layouts/key-layout.ts';
+import type { TagOverride } from '../../registry/records/nodes/tag-override.ts';
 import type { RememberedService, RememberedStates } from '../checks/check-memory.ts';
 import type { RunningCheck } from '../checks/running-check.ts';
 import type { RegistrationStore } from '../store/registration-store.ts';
-import { catalogTagsIn, withCatalogTags } from './catalog-tags.ts';
+import { type CatalogTags, catalogTagsIn, withCatalogTags } from './catalog-tags.ts';
 import type { CheckReport } from './desired-records.ts';
 import { type LocalService, reportOf, Service, type Surroundings } from './local-service.ts';
 import { maintenanceReport, nodeSubject } from './maintenance.ts';
@@ -120,8 +121,16 @@ export class ServiceTable {
     if ('problem' in parsed) return undefined;
     const { id } = parsed.instance;
     const chosen = chosenService(this.row(id));
-    if (chosen === undefined || this.get(id)?.key !== key) return undefined;
-    const tags = catalogTagsIn(parsed.instance, leaseId !== 0n, chosen.definition);
+    return chosen && this.#adopt(key, id, catalogTagsIn(parsed.instance, leaseId !== 0n, chosen.definition));
+  }
+
+  /** The same for the tags that a client has set while this agent had no record, or has lost it since. */
+  adoptOverride(key: string, { id, replaced, tags }: TagOverride): DesiredRecord | undefined {
+    return this.#adopt(key, id, { tags, replaced });
+  }
+
+  #adopt(key: string, id: string, tags: CatalogTags | undefined): DesiredRecord | undefined {
+    if (this.get(id)?.key !== key) return undefined;
     if (tags !== undefined) this.submit(id, { kind: 'tags', tags });
     return this.#entries.get(id)?.running?.keyed?.record;
   }

@@ -8,7 +8,7 @@ import type { NameClaim } from './name-claim.ts';
 import type { LeaseHolder } from './own-lease-record.ts';
 import type { Publication } from './reconcile.ts';
 import type { LeaseJournal } from './retired-leases.ts';
-import type { MergeRecord } from './shared-records.ts';
+import type { TagOwner } from './shared-records.ts';
 
 export interface Inheritance {
   /** The lease to continue, if that is possible. The journal has all leases, this one too. */
@@ -35,8 +35,8 @@ export interface RegistrarOptions extends TaskEnvironment {
   readonly holder?: LeaseHolder;
   /** For an agent, which may have the name of another machine. */
   readonly claim?: NameClaim;
-  /** Called with a shared record that somebody else has written. */
-  readonly merge?: MergeRecord;
+  /** Gets the tags that somebody else has given a shared record. */
+  readonly tagOwner?: TagOwner;
   /** Called after each pass with the wanted keys that its user may not write. */
   readonly onDenied?: (keys: readonly string[]) => void;
   /** Called instead of a log line if the cluster refuses this user; see `refusalOf`. */

@@ -23,6 +23,7 @@ import * as heldRecord from './leases/held-record.ts';
 import * as leaseRecord from './leases/lease-record.ts';
 import * as agentMemory from './nodes/agent-memory.ts';
 import * as node from './nodes/node.ts';
+import * as tagOverride from './nodes/tag-override.ts';
 import * as emptyServices from './reports/empty-services.ts';
 import * as proxyReports from './reports/proxy-reports.ts';
 import * as readerRecord from './reports/reader-record.ts';
@@ -41,6 +42,7 @@ const modules: readonly object[] = [
   drainedInstances,
   formatGuard,
   instanceValue,
+  tagOverride,
   guard,
   intention,
   changeNote,

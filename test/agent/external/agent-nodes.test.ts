@@ -56,6 +56,42 @@ test('tags from the catalog stay over a change of status, audits and a lost leas
   t.deepEqual(await tagsAfter(agent, auditMs), [['replica'], ['replica']]);
 });
 
+const override = '/rollcall/registry/tags/cache/host-a~cache~';
+
+/** A script on another host. This agent is cut off, and the lease of its records expires. */
+async function setTagsElsewhere(t: ExecutionContext, away: Serving, isExpiredBefore: boolean): Promise<void> {
+  const [other, { etcd }] = [await serving(t), away.cluster];
+  const own = [...away.cluster.keys].filter(([key]) => /^\/rollcall\/(services|nodes)\//.test(key));
+  for (const [key, { value }] of own) {
+    const failedKey = key.replace('/services/', '/registry/failed/').replace('/nodes/', '/registry/failed-nodes/');
+    other.cluster.etcd.put(
+      (isExpiredBefore ? failedKey : key).replace('host-a', 'host-b'),
+      `${value}`.replaceAll('host-a', 'host-b'),
+    );
+  }
+  const Service = { Service: 'cache', Tags: ['primary'] };
+  t.like(await put(other, 'catalog/register', { Node: 'host-b', SkipNodeUpdate: true, Service }), { status: 200 });
+  away.cluster.away = true;
+  await away.clock.runFor(60_000);
+  etcd.put(override, `${other.cluster.keys.get(override.replace('host-a', 'host-b')).value}`);
+  away.cluster.away = false;
+}
+
+for (const isExpiredBefore of [false, true]) {
+  const when = isExpiredBefore ? 'after' : 'before';
+  test(`an agent that returns gets the tags that were set ${when} its lease expired, and never shows the old ones`, async (t) => {
+    const agent = await withCache(t);
+    await setTagsElsewhere(t, agent, isExpiredBefore);
+    const { history } = agent.cluster.etcd;
+    const returnedAt = history.length;
+    t.deepEqual(await tagsAfter(agent, 60_000), [['primary'], ['primary']]);
+    t.false(history.slice(returnedAt).some(({ kv }) => kv.value.includes('["replica"]')));
+    t.false(agent.cluster.keys.has(override));
+    await agent.register(cache);
+    t.deepEqual(await tagsAfter(agent, auditMs), [['replica'], ['replica']]);
+  });
+}
+
 test('they stay when the file is read again, until the file has other tags or loses the flag', async (t) => {
   const agent = await serving(t);
   const file = (fields: object) => agent.file('cache.json', JSON.stringify({ service: { ...cache, ...fields } }));
