@@ -269,8 +269,11 @@ async function publish(setup: Setup, opened: OpenedAgent): Promise<void> {
     usage: registry.usage,
   };
   const containers = startContainers(engineSocket, values, parts);
-  registry.include(opened.begin(containers).written);
+  let hasSources = false;
+  const expected = () => (hasSources ? opened.agent.publisher.expectedServices() : undefined);
+  registry.include(opened.begin(containers).written, expected);
   closers.own(await containers);
+  hasSources = true;
 }
 
 function keepFormerId(setup: Setup, { agent }: OpenedAgent): void {

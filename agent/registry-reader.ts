@@ -11,6 +11,7 @@ import type { Freshness, Need, ServiceNeed } from '../registry/catalog/source.ts
 import type { HostRegistry } from '../registry/host-registry.ts';
 import type { RecordChanges } from '../registry/publish/desired-record.ts';
 import type { WrittenChanges } from '../registry/publish/written-changes.ts';
+import { labelOfService } from '../registry/records/names/dns-label.ts';
 import { type Listing, settled, type Unavailable } from '../registry/resolve/resolution.ts';
 import type { Resolver } from '../registry/resolve/resolver.ts';
 import { refusalFor } from './requests/other-datacenters.ts';
@@ -18,6 +19,11 @@ import { refuseUnconfirmed } from './requests/read-age.ts';
 
 /** How long a request waits for earlier changes of this agent. */
 const ownWaitMs = 1000;
+/** For how long the lists of all services wait for the first registration of this agent. */
+const startWaitMs = 3000;
+
+/** The names of the services that the agent wants registered; undefined until it has read its sources. */
+export type ExpectedServices = () => readonly string[] | undefined;
 
 export class RegistryReader implements RegistryView {
   readonly #clock: Clock;
@@ -30,6 +36,8 @@ export class RegistryReader implements RegistryView {
   readonly #registry: HostRegistry;
   /** The changes of this agent; undefined until it registers. */
   #own: WrittenChanges | undefined;
+  #expected: ExpectedServices = () => [];
+  #startDeadlineMs: number | undefined;
 
   constructor(registry: HostRegistry, clock: Clock) {
     this.#clock = clock;
@@ -76,9 +84,23 @@ export class RegistryReader implements RegistryView {
     return this.#registry.onChange(listener);
   }
 
-  /** Answers will include these changes. */
-  include(own: WrittenChanges): void {
+  /** Answers will include these changes, and deny no service that is on its way into the registry. */
+  include(own: WrittenChanges, expected: ExpectedServices): void {
     this.#own = own;
+    this.#expected = expected;
+    this.#registry.doubtWhile(
+      (label) =>
+        !(own.hasBegun && this.#hasOwn({ service: label })) &&
+        (expected()?.some((name) => labelOfService(name) === label) ?? true) &&
+        !this.#hasOwnInstance(label),
+    );
+  }
+
+  /** Whether the agent is starting, and the catalog lacks its node or one of its services. It must be whole. */
+  get lacksOwn(): boolean {
+    if (this.#own === undefined || this.#own.hasBegun) return false;
+    const isListed = this.catalog.node(this.resolver.node) !== undefined;
+    return this.#expected()?.some((name) => !isListed || !this.#hasOwnInstance(labelOfService(name))) ?? true;
   }
 
   /** The agent wants these records in the cluster. Without it, answers go by their health. */
@@ -98,6 +120,7 @@ export class RegistryReader implements RegistryView {
     if (need === 'everything') this.resolver.list(need, undefined, false);
     if (need === 'routing') return;
     if (this.resolver.status.freshness === 'loading') await this.#listed('routing');
+    if (need === 'everything' && this.#own?.hasBegun === false) await this.#firstRegistration();
     const deadlineMs = this.#clock.monotonicMs() + ownWaitMs;
     if (this.#own?.isPending === true) await this.#written(this.#own);
     if (this.lostForMs > 0 || this.#hasOwn(need)) return;
@@ -154,6 +177,19 @@ export class RegistryReader implements RegistryView {
 
   #listed(need: Need): Promise<Listing | Unavailable> {
     return settled((mayWait) => this.resolver.list(need, undefined, mayWait));
+  }
+
+  /** All requests share one deadline, because the cluster may never take the registration. */
+  async #firstRegistration(): Promise<void> {
+    await this.#listed('everything');
+    if (this.lostForMs > 0) return;
+    this.#startDeadlineMs ??= this.#clock.monotonicMs() + startWaitMs;
+    await this.when(() => !this.lacksOwn, this.#startDeadlineMs - this.#clock.monotonicMs());
+  }
+
+  #hasOwnInstance(label: string): boolean {
+    const members = this.catalog.service(label)?.whole().members() ?? [];
+    return Iterator.from(members).some(({ instance }) => instance.node === this.resolver.node);
   }
 
   #hasOwn(need: Need): boolean {

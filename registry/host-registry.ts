@@ -219,6 +219,11 @@ export class HostRegistry {
     if (this.#own.set(records, this.resolver.node)) this.#tell();
   }
 
+  /** No answer denies a service for which `lacksOwn` is true. */
+  doubtWhile(lacksOwn: (label: string) => boolean): void {
+    this.home.lacksOwn = lacksOwn;
+  }
+
   get isKeeper(): boolean {
     return this.#keeper.isKeeper;
   }

@@ -105,6 +105,15 @@ export class Publisher {
     return `services not registered yet: ${pending.length}${refusal === undefined ? '' : `: ${refusal}`}`;
   }
 
+  /** The names of the services that will be registered: those that nothing has refused so far. */
+  expectedServices(): string[] {
+    const { hostAddress, table } = this.#options;
+    const isRefused = (key: string | undefined): boolean =>
+      this.#registrar?.refusalOf(key) !== undefined ||
+      (key === undefined ? hostAddress.problem !== undefined : this.#registrar?.stateOf(key) === 'yielded');
+    return table.list().flatMap(({ definition, key }) => (isRefused(key) ? [] : definition.service));
+  }
+
   /** Whether the cluster has this service with the changes so far. */
   async standingOf(id: string): Promise<Standing> {
     const { clock, hostAddress, joined, table } = this.#options;

@@ -24,6 +24,8 @@ export interface RegistrySource {
   otherDatacenters(): Promise<readonly string[]>;
   /** Whether an answer that was built before is still right if the catalog has not changed. */
   readonly isCurrent: boolean;
+  /** Whether the agent is starting, and the whole catalog lacks what it registers. */
+  readonly lacksOwn: boolean;
 }
 
 /** What an answer is made of at this moment. */
@@ -80,6 +82,10 @@ function listSource(registry: RegistrySource, { name, read }: Asked, datacenter:
       await registry.ownChanges(datacenter === resolver.home.datacenter ? need : 'routing');
       await settled((mayWait) => resolver.list(need, datacenter, mayWait));
       this.state();
+      const isOwnNode = read.wakes === 'node' && name.toLowerCase() === resolver.node.toLowerCase();
+      if (isOwnNode && datacenter === resolver.home.datacenter && registry.lacksOwn) {
+        throw refusalFor({ cause: 'unregistered', datacenter: undefined, problem: resolver.status.problem }, resolver);
+      }
     },
     state() {
       const listing = known(resolver, resolver.list(need, datacenter, false));

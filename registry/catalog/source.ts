@@ -56,9 +56,10 @@ export type Need = 'everything' | 'nodes' | 'routing' | ServiceNeed | NodeNeed |
 export interface Obstacle {
   /**
    * `unread`: the catalog lacks what is needed. `expired`: it is too old. `undecided`: the keeper may
-   * be about to hold instances. `unknown`: no datacenter has this name.
+   * be about to hold instances. `unregistered`: the agent of this process is about to register one.
+   * `unknown`: no datacenter has this name.
    */
-  readonly cause: 'unread' | 'expired' | 'undecided' | 'unknown';
+  readonly cause: 'unread' | 'expired' | 'undecided' | 'unregistered' | 'unknown';
   /** Undefined for our own. */
   readonly datacenter: string | undefined;
   /** The error of the cluster, if there is one. */

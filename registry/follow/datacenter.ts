@@ -62,6 +62,8 @@ export class Datacenter implements Source {
   unreadableValues = 0;
   /** Over which time to spread a report (keeper-keys.ts). */
   jitterMs = 0;
+  /** Whether the agent of this process has an instance of this service, which has not reached the catalog yet. */
+  lacksOwn: (label: string) => boolean = () => false;
   readonly #options: DatacenterOptions;
   readonly #ages: ReadonlyMap<KeyLayout, LayoutAge>;
   readonly #age: CatalogAge;
@@ -213,6 +215,8 @@ export class Datacenter implements Source {
       const mayHear = this.#hearsKeeper || this.#options.clock.monotonicMs() < this.#watchDueMs;
       return this.#obstacle('undecided', mayHear ? need : undefined);
     }
+    if (this.lacksOwn(label))
+      return this.#obstacle('unregistered', this.#hearsKeeper && !this.#isSlow ? need : undefined);
     return isEmpty && !complete ? this.#obstacle('unread') : undefined;
   }
 
@@ -298,7 +302,7 @@ export class Datacenter implements Source {
     const maxMs = isFallback(need) ? fallbackMsMax : waitMsMax;
     const key = `${cause} ${maxMs} ${keyOfNeed(need)}`;
     const obstacle = (): Obstacle | undefined =>
-      cause === 'undecided' ? this.doubtAbout(need as ServiceNeed, false) : this.obstacleTo(need);
+      cause === 'unread' ? this.obstacleTo(need) : this.doubtAbout(need as ServiceNeed, false);
     return this.#waits
       .until(key, maxMs, () => obstacle()?.wait === undefined)
       .then((wasInTime) => {

@@ -25,6 +25,11 @@ export class WrittenChanges {
     return this.#revision;
   }
 
+  /** Whether the cluster has had all records at least once. */
+  get hasBegun(): boolean {
+    return this.#done > 0;
+  }
+
   /** Whether changes are on their way to the cluster. */
   get isPending(): boolean {
     return !this.#isStalled && this.#done < this.#asked;

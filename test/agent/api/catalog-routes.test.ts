@@ -410,6 +410,26 @@ test('?passing lacks the instances with a share of zero, unless the client asks 
   t.deepEqual(await found('passing'), ['old'], 'the reserve');
 });
 
+test('a starting host does not deny its own services: it waits for them, or fails', async (t) => {
+  const served = await reading(t, { isStarting: true });
+  served.file('app.yaml', '{service: app, port: 80, checks: []}');
+  const paths = ['health/service/app', 'catalog/service/app', 'catalog/node/host-a', 'catalog/node-services/host-a'];
+  for (const path of paths) {
+    const text = 'this host has not registered its own services yet';
+    t.like(await whileTimePasses(served, 'GET', path), { status: 500, text }, path);
+  }
+  t.like(await whileTimePasses(served, 'GET', 'health/service/other'), { status: 200, text: '[]' });
+
+  const again = await reading(t, { isStarting: true });
+  again.file('app.yaml', '{service: app, port: 80, checks: []}');
+  const answers = Promise.all([...paths, 'catalog/services'].map((path) => again.get(path)));
+  await eventually('the requests to arrive', () => again.parsed() === paths.length + 1);
+  await again.clock.runFor(1_000);
+  again.begin();
+  await again.clock.runFor(1_500);
+  for (const { text } of await answers) t.regex(text, /"app"/);
+});
+
 test('answers that take long leave other work its turn of the event loop', async (t) => {
   const { clock, get, put } = await reading(t);
   await put('web', '1', web('1'));

@@ -50,11 +50,14 @@ export async function serving(
     datacenter = 'dc1',
     forwardTo,
     usesCredentials = false,
+    isStarting = false,
     limitList,
     registeredBytesMax,
   }: Partial<ApiAccessOptions> &
     RoomOptions & {
       readonly usesCredentials?: boolean;
+      /** It registers nothing until the test calls `begin`. */
+      readonly isStarting?: boolean;
       readonly datacenter?: string;
       readonly forwardTo?: string;
     } = {},
@@ -80,9 +83,9 @@ export async function serving(
   };
   const registrar = new Registrar({
     ...{ service: cluster.service, clock, random, log: silentLogger, leaseTtlSeconds: 15 },
-    merge: (key, stored) => agent.table.adoptTags(key, stored),
+    tagOwner: agent.table,
   });
-  agent.publisher.begin(registrar);
+  if (!isStarting) agent.publisher.begin(registrar);
   await clock.runFor(100);
   const registry = new RegistryReader(
     new HostRegistry({
@@ -96,6 +99,7 @@ export async function serving(
     }),
     clock,
   );
+  if (isStarting) registry.include(registrar.written, () => agent.publisher.expectedServices());
   const nodes = sessionChecks('host-a', agent, registry);
   const kv = new ConsulKv({
     ...{ service: cluster.service, clock, random, log: silentLogger, node: 'host-a' },
@@ -159,6 +163,7 @@ export async function serving(
     file: (name: string, text: string) => agent.files.set(new Map([[name, { text }]])),
     probeAnswers: (answer: ProbeResult) => (probeAnswer = answer),
     reloads: () => reloads,
+    begin: () => agent.publisher.begin(registrar),
     /** How many requests Node has parsed. */
     parsed: () => parsed,
     port: (server.address() as AddressInfo).port,
