@@ -12,8 +12,8 @@ import { authorityRecord, type SharedPermissions } from '../../registry/records/
 import { defaultPrefix, type RecordKind, type Writer } from '../../registry/records/declaration.ts';
 import { instancePrefix } from '../../registry/records/layouts/instance-slot.ts';
 import { nodeKey } from '../../registry/records/layouts/key-layout.ts';
+import { tagOverridePrefix } from '../../registry/records/leases/tag-override.ts';
 import { isSyncNode } from '../../registry/records/names/node-name.ts';
-import { tagOverrideRecords } from '../../registry/records/nodes/tag-override.ts';
 import { ownKeys, recordKinds } from '../../registry/records/record-kinds.ts';
 
 export interface WantedPermission extends KeyRange {
@@ -131,7 +131,7 @@ export function agentAccess(agents: AgentServices, rights: ClientRights): Wanted
   const others = [...external].flatMap(([node, services]) => [
     only(nodeKey(node)),
     ...[...services].sort().map((service) => below(instancePrefix(service, node))),
-    ...[...services].sort().map((service) => below(ownKeys(tagOverrideRecords, node, service).key.toString())),
+    ...[...services].sort().map((service) => below(tagOverridePrefix(service, node))),
   ]);
   // The area of queries has other kinds too.
   const queries = rights.queries ? ownOf('queries', '', new Set()) : [];

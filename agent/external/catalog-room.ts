@@ -7,7 +7,7 @@ import * as field from '../../common/records/fields.ts';
 import { jsonAs, parseJson } from '../../common/runtime/json-in.ts';
 import type { RequestOp } from '../../common/wire/api/generated/messages.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
-import { tagOverrideRecords } from '../../registry/records/nodes/tag-override.ts';
+import { tagOverrideRecords } from '../../registry/records/leases/tag-override.ts';
 import { Refusal } from '../refusal.ts';
 import { RegisteredBytes, type RoomOptions, type Share, shareOf } from '../state/registered-bytes.ts';
 import type { StoredNode } from './stored-node.ts';

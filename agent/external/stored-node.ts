@@ -11,8 +11,8 @@ import { readKeys, type StoredKey } from '../../registry/publish/record-calls.ts
 import { type Instance, instanceBytesMax } from '../../registry/records/instances/instance.ts';
 import { instanceKey, nodeKey, parseInstance } from '../../registry/records/layouts/key-layout.ts';
 import { heldKey } from '../../registry/records/leases/held-record.ts';
+import { tagOverrideKey, tagOverrideRecords } from '../../registry/records/leases/tag-override.ts';
 import { parseNodeValue } from '../../registry/records/nodes/node.ts';
-import { tagOverrideKey, tagOverrideRecords } from '../../registry/records/nodes/tag-override.ts';
 import { Refusal } from '../refusal.ts';
 import { type ExternalNode, externalRecords, hasAgent } from './external-node.ts';
 

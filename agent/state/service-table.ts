@@ -9,7 +9,7 @@ import type { Locality } from '../../registry/records/instances/locality.ts';
 import { absentAddressCheckId } from '../../registry/records/instances/verdict-advice.ts';
 import type { ChangeNote } from '../../registry/records/journal/change-note.ts';
 import { parseInstance } from '../../registry/records/layouts/key-layout.ts';
-import type { TagOverride } from '../../registry/records/nodes/tag-override.ts';
+import type { TagOverride } from '../../registry/records/leases/tag-override.ts';
 import type { RememberedService, RememberedStates } from '../checks/check-memory.ts';
 import type { RunningCheck } from '../checks/running-check.ts';
 import type { RegistrationStore } from '../store/registration-store.ts';

@@ -2,7 +2,7 @@
 // overwrites a version that this process has not seen: the owner of the records reads that first,
 // and says what to write instead. The records are watched, so that the owner learns of a change
 // before a crash or a stop could lose it. A record that has expired took its tags with it, so the
-// owner then gets them from the key that outlives the lease (records/nodes/tag-override.ts).
+// owner then gets them from the key that outlives the lease (records/leases/tag-override.ts).
 
 import { retryOnConflict } from '../../common/client/conflicts.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
@@ -12,7 +12,7 @@ import { createWatcher, type Watcher } from '../../common/client/watch/watcher.t
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isUnchanged, remove } from '../../common/wire/api/txn.ts';
-import { type TagOverride, tagOverrideKey, tagOverrideRecords } from '../records/nodes/tag-override.ts';
+import { type TagOverride, tagOverrideKey, tagOverrideRecords } from '../records/leases/tag-override.ts';
 import type { DesiredRecord } from './desired-record.ts';
 import { type PutOutcome, putIf, readKeys, type StoredKey } from './record-calls.ts';
 

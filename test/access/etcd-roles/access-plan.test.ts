@@ -29,6 +29,7 @@ test('an agent gets its node record, and its own instances of each service', (t)
     `grant permission ${role} 2 write /rollcall/registry/drained/web/host-a~*`,
     `grant permission ${role} 2 write /rollcall/registry/leases/host-a~*`,
     `grant permission ${role} 2 write /rollcall/registry/notes/host-a`,
+    `grant permission ${role} 2 write /rollcall/registry/tags/host-a/*`,
     `grant permission ${role} 2 write /rollcall/services/db/host-a~*`,
     `grant permission ${role} 2 write /rollcall/services/web/host-a~*`,
     `grant permission ${role} 2 write /rollcall/usage/callers/host-a~*`,

@@ -56,7 +56,7 @@ test('tags from the catalog stay over a change of status, audits and a lost leas
   t.deepEqual(await tagsAfter(agent, auditMs), [['replica'], ['replica']]);
 });
 
-const override = '/rollcall/registry/tags/cache/host-a~cache~';
+const override = '/rollcall/registry/tags/host-a/cache/cache';
 
 /** A script on another host. This agent is cut off, and the lease of its records expires. */
 async function setTagsElsewhere(t: ExecutionContext, away: Serving, isExpiredBefore: boolean): Promise<void> {

@@ -6,16 +6,16 @@ import * as v from 'valibot';
 import type { RecordOf } from '../../../common/records/record-keys.ts';
 import { declareRecord } from '../declaration.ts';
 import { instanceRecords } from '../instances/instance-value.ts';
-import { identityOfKey } from '../layouts/instance-slot.ts';
-import { aged, dayMs } from '../lifetimes.ts';
+import { idOfSlot, nodeOfSlot } from '../layouts/instance-slot.ts';
+import { aged, dayMs, orWithHost } from '../lifetimes.ts';
 
 /** The client's host writes it, and the agent deletes it when it has registered the tags. */
 export const tagOverrideRecords = declareRecord({
-  key: 'registry/tags/SERVICE/NODE~ID~',
+  key: 'registry/tags/NODE/NAME/ID',
   description:
-    'the `tags` that a client has [set through the catalog](agent-api.md#the-catalog-and-nodes-with-an-agent), until the agent has them',
+    'the `tags` for an instance of the service `NAME` that a client has [set through the catalog](agent-api.md#the-catalog-and-nodes-with-an-agent), until the agent has them',
   writers: ['agent'],
-  lifetime: aged(90 * dayMs, 'the tags were set, if the agent has not taken them by then'),
+  lifetime: orWithHost(aged(90 * dayMs, 'the tags were set, if the agent has not taken them by then')),
   schema: v.object({
     id: v.string(),
     tags: v.array(v.string()),
@@ -26,7 +26,13 @@ export const tagOverrideRecords = declareRecord({
 });
 export type TagOverride = RecordOf<typeof tagOverrideRecords>;
 
+/** The prefix for the instances of a service on one node. */
+export function tagOverridePrefix(service: string, node: string): string {
+  return tagOverrideRecords.key(`${node}/${service}/`);
+}
+
 /** The key for the instance with this key. It stays when the address or the port changes. */
 export function tagOverrideKey(instanceKey: string): string {
-  return tagOverrideRecords.key(instanceRecords.nameOf(identityOfKey(instanceKey) ?? instanceKey));
+  const [service = '', slot = ''] = instanceRecords.nameOf(instanceKey).split('/');
+  return tagOverridePrefix(service, nodeOfSlot(slot) ?? '') + idOfSlot(slot);
 }
