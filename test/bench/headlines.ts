@@ -22,6 +22,7 @@ const rows = [
   ['TCP route: large answers', 'tcp-route', 'answers of 1 MB, 10 connections', 'at least', 0.9],
   ['agent: health/service', 'health', 'health/service', 'at least', 5],
   ['DNS: A for 5,000 names', 'dns', 'queries for 5000 names', 'at least', 1.5],
+  ['DNS: A for 1,000 split names', 'dns', 'queries for 1000 split names', 'at least', 1.5],
   ['DNS: A, AAAA, SRV, unknown names', 'dns', 'A, AAAA, SRV and unknown names', 'at least', 3],
   ['puts, one member', 'store-1', 'puts, 1000 in flight', 'at least', 3.5],
   ['puts, three members', 'store-3', 'puts, 1000 in flight', 'at least', 3],

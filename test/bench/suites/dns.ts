@@ -21,6 +21,8 @@ import { runTool } from '../tool.ts';
 const names = 5_000;
 /** Few, because each one slows down all of dnsmasq's answers in the mix. */
 const srvNames = 100;
+/** Each has two instances and a canary. dnsmasq has no splits, and returns all three addresses. */
+const splitNames = 1_000;
 /** More than any cache holds. */
 const unknownNames = 100_000;
 const registeringAtOnce = 100;
@@ -33,12 +35,15 @@ const clients = 32;
 const domain = 'rollcall.internal';
 const nameOf = (index: number): string => `s${index}.service.${domain}`;
 const addressOf = (index: number): string => `10.0.${index >> 8}.${index & 255}`;
+const splitNameOf = (index: number): string => `split${index}.service.${domain}`;
+const splitAddressesOf = (index: number): string[] => [1, 2, 3].map((at) => `10.${at}.${index >> 8}.${index & 255}`);
 const upTo = (length: number): number[] => Array.from({ length }, (_, index) => index);
 
 interface Server {
   readonly port: number;
   readonly pid: number;
   readonly checkChanges?: () => void;
+  readonly addSplitNames?: () => Promise<void>;
 }
 
 interface Queries {
@@ -68,6 +73,10 @@ export const dns: Suite = {
     ]);
     const second = product === dnsmasq ? await startDnsmasq(run, srvNames) : first;
     await measure(run, second, { title: 'A, AAAA, SRV and unknown names', lines: mixed, unknownShare: 0.25 });
+    const divided = upTo(splitNames).map((index) => `${splitNameOf(scattered(index, splitNames))} A`);
+    const third = product === dnsmasq ? await startDnsmasq(run, 0, splitNames) : first;
+    await third.addSplitNames?.();
+    await measure(run, third, { title: `queries for ${splitNames} split names`, lines: divided, unknownShare: 0 });
     first.checkChanges?.();
   },
 };
@@ -83,7 +92,16 @@ async function startResponder(run: Run): Promise<Server> {
   await knowsNames(port);
   await untilIdle(pid);
   const checkChanges = changeInBackground(run.cleanup, (count) => register(scattered(count, names), 9_000 + count));
-  return { port, pid, checkChanges };
+  const addSplitNames = async (): Promise<void> => {
+    await each(0, splitNames, registeringAtOnce, async (index) => {
+      await core.setRules(`split${index}`, { split: [{ tag: 'canary', percent: 10 }] });
+      for (const [at, address] of splitAddressesOf(index).entries()) {
+        await core.register(`split${index}`, `${at}`, { address, port: 8080, tags: at === 0 ? ['canary'] : [] });
+      }
+    });
+    await untilIdle(pid);
+  };
+  return { port, pid, checkChanges, addSplitNames };
 }
 
 /** The responder is also the keeper, which first indexes all names. On a slow machine, that outlasts the warm-up. */
@@ -95,10 +113,13 @@ function untilIdle(pid: number): Promise<unknown> {
   });
 }
 
-async function startDnsmasq({ product, cleanup }: Run, srvCount: number): Promise<Server> {
+async function startDnsmasq({ product, cleanup }: Run, srvCount: number, splitCount = 0): Promise<Server> {
   const hosts = join(temporaryDirectory(cleanup), 'hosts');
   const lines = upTo(names).map((index) => `${addressOf(index)} ${nameOf(index)}\n`);
-  writeFileSync(hosts, lines.join(''));
+  const divided = upTo(splitCount).flatMap((index) =>
+    splitAddressesOf(index).map((it) => `${it} ${splitNameOf(index)}\n`),
+  );
+  writeFileSync(hosts, [...lines, ...divided].join(''));
   const port = await freePort();
   const { pid } = spawnProgram(cleanup, [
     product.command,
