@@ -69,6 +69,6 @@ export function splitIgnorerNotes(index: UsageIndex | undefined, service: string
   if (names.size === 0) return [];
   const advice = 'see docs/reference/clients.md';
   return [
-    `these read Consul's health or catalog API, which ignores splits: ${firstNames([...names], namesMax)}; ${advice}`,
+    `these read Consul's health or catalog API, which has no percentages: ${firstNames([...names], namesMax)}; ${advice}`,
   ];
 }
