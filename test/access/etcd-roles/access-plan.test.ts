@@ -38,7 +38,7 @@ test('an agent gets its node record, and its own instances of each service', (t)
     `add user ${role}`,
     `grant role ${role} ${role}`,
   ]);
-  const [, , , , own, , , , , , db] = wanted.roles.get(role)!;
+  const [, , , , own, , , , , , , db] = wanted.roles.get(role)!;
   t.is(own!.rangeEnd.length, 0, 'host-a1 is another node');
   const covers = (key: string): boolean =>
     Buffer.from(key).compare(db!.key) >= 0 && Buffer.from(key).compare(db!.rangeEnd) < 0;

@@ -111,20 +111,22 @@ test('a warning of the node keeps its instances, unless the policy says otherwis
   const host = await joinedHost(t, core, 'a', {
     'node.json': { checks: [{ id: 'disk', script: `echo 80 %; exit $(cat ${code})`, interval: '200ms' }] },
     'web.json': { service: 'web', port },
-    'standby.json': { service: 'standby', port, checks: [{ script: 'exit 1' }] },
+    'busy.json': { service: 'web', id: 'busy', port: 1, checks: [{ script: 'exit 1' }] },
   });
   const webIs = (ports) => eventually(ports, async () => (await host.ports()) === ports);
   await core.run('service', 'wait', 'web');
   await webIs(`${port}`);
   t.is(await host.through('web.service'), 'hello');
-  t.is(await host.ports('standby.service'), 'ENODATA');
   t.deepEqual(await host.json('/v1/health/service/web?passing'), [], 'as in Consul');
-  t.regex(await core.run('explain', 'web'), /1 of 1 answered.*warning +node check disk: 80 %.*look at the machine/s);
+  t.regex(await core.run('explain', 'web'), /1 of 2 answered.*warning +node check disk: 80 %.*look at the machine/s);
 
-  for (const flags of [['--warning=skip'], ['--warning=use', '--node-warning=skip']]) {
+  for (const [flags, ports, exported] of [
+    [['--warning=skip'], 'ENODATA', /policy:\n +warning: skip\n$/],
+    [['--warning=use', '--node-warning=skip'], '1', / warning: use\n +node-warning: skip\n$/],
+  ]) {
     await core.run('service', 'policy', 'set', '*', ...flags);
-    await webIs('ENODATA');
-    t.regex(await core.run('export'), /node-warning: skip/);
+    await webIs(ports);
+    t.regex(await core.run('export'), exported);
     await core.run('service', 'policy', 'set', '*', '--prefer-zone');
     await webIs(`${port}`);
   }

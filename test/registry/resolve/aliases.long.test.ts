@@ -43,7 +43,8 @@ test('an alias leads to its service in DNS, the proxy, the API and queries, with
   await eventually('the alias', async () => (await caller.ports('v1.basket.service')) === `${ports.v1}`);
   for (let round = 0; round < 10; round++) t.is(await caller.through('basket.service'), 'v2');
   t.is(await caller.through('v1.basket.service'), 'v1');
-  t.is(idsOf(await caller.json('/v1/health/service/basket?passing')), 'v1,v2');
+  t.is(idsOf(await caller.json('/v1/health/service/basket?passing')), 'v2');
+  t.is(idsOf(await caller.json('/v1/health/service/basket')), 'v1,v2');
   t.is(idsOf(await caller.json('/v1/health/service/Basket?tag=v1')), 'v1');
   const query = JSON.stringify({ Name: 'q', Service: { Service: 'basket', Tags: ['v1'] } });
   t.true((await fetch(`${caller.url}/v1/query`, { method: 'POST', body: query })).ok);

@@ -40,10 +40,10 @@ const rows: readonly Row[] = [
   { state: 'the tag has another case', instances: { a: { tags: ['V2'] }, b: {} }, tag: 'v2', gets: 'a' },
   { state: 'no instance has the tag', instances: { a: {} }, tag: 'v2', gets: 'absent' },
   { state: 'the name has a capital', instances: { a: {} }, spelled: (name) => name.toUpperCase(), gets: 'a' },
-  { state: 'a warning is skipped', instances: { a: warning }, gets: 'absent' },
+  { state: 'a warning is skipped', instances: { a: warning }, policy: { warning: 'skip' }, gets: 'absent' },
   { state: 'a warning is used', instances: { a: warning, b: {} }, policy: { warning: 'use' }, gets: 'a b' },
-  { state: 'a warning comes last', instances: { a: warning, b: {} }, policy: { warning: 'last' }, gets: 'b' },
-  { state: 'a warning is the last', instances: { a: warning, b: critical }, policy: { warning: 'last' }, gets: 'a' },
+  { state: 'a warning comes last', instances: { a: warning, b: {} }, gets: 'b' },
+  { state: 'a warning is the last', instances: { a: warning, b: critical }, gets: 'a' },
   {
     state: 'a used warning is drained',
     instances: { a: { ...warning, is: 'drained' } },
