@@ -32,12 +32,12 @@ const listingPatienceMs = 1_000;
 
 export type Progress = DrainProgress & Pick<BridgeProgress, 'listings'>;
 
-/** `waiting`: connections whose clients wait for an answer. `connections`: the others, of which `unsure` may wait. */
+/** `waiting`: connections whose clients wait for an answer, or keep sending. `connections`: the others, of which `unsure` may wait. */
 export type OpenKind = 'requests' | 'waiting' | 'unsure' | 'connections';
 
 const words: Readonly<Record<OpenKind, readonly [one: string, many: string]>> = {
   requests: ['request', 'requests'],
-  waiting: ['connection that waits for an answer', 'connections that wait for an answer'],
+  waiting: ['busy connection', 'busy connections'],
   unsure: ['connection that may wait for an answer', 'connections that may wait for an answer'],
   connections: ['connection', 'connections'],
 };

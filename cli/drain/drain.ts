@@ -38,7 +38,7 @@ import { awaitDrain, type OpenKind, openText, unreportedText } from './drain-wai
 const options = {
   undo: flag('return the instance again'),
   connections: flag('also wait for idle connections of routes, virtual addresses, tunnels and WebSockets'),
-  'requests-only': flag('wait for no connection, even if its client seems to wait for an answer'),
+  'requests-only': flag('wait for no connection, even if its client keeps using it'),
   timeout: durationFlag('30s', 'how long to wait for DNS responders, proxies and their requests', {
     minMs: 0,
     maxMs: 3_600_000,
@@ -47,8 +47,8 @@ const options = {
 
 const details =
   'Returns when every DNS responder and proxy has confirmed that it no longer returns the instance, the TTL of\n' +
-  'older answers has passed, and no client of a proxy waits for an answer there, in any protocol. After --timeout,\n' +
-  'it names what is missing and exits with 1. Idle connections stay, and are named, unless --connections waits for them.\n' +
+  'older answers has passed, and no client of a proxy sends anything there or waits for an answer, in any protocol.\n' +
+  'After --timeout, it names what is missing and exits with 1. Idle connections stay, unless --connections waits for them.\n' +
   'It waits for xDS clients, Traefik and "service resolve --watch" too, and names those whose requests it cannot see.\n' +
   'It also waits for the other datacenters, and names those that it cannot read. During a move from Consul, it exits\n' +
   'with 1 while Consul returns the instance, and says how to end that.\n';
@@ -259,7 +259,7 @@ async function drain(session: Session, instances: readonly Marked[], request: Dr
   if (requests !== '') {
     const rest = 'the drain stays in force, and the same command waits again';
     const isDoubtful = kinds.at(-1) === 'waiting' && openText(progress, 'waiting') !== '';
-    const advice = isDoubtful ? '; if such connections never become idle, use --requests-only' : '';
+    const advice = isDoubtful ? `; ${busyAdvice}` : '';
     throw new ExitError(exitCodes.error, `still in progress: ${requests}; ${rest}${advice}`);
   }
   if (progress.listings.length > 0) {
@@ -285,6 +285,10 @@ async function drain(session: Session, instances: readonly Marked[], request: Dr
   const connections = openText(progress, 'waiting', 'connections');
   if (connections !== '') session.out.write(`still open: ${connections}\n`);
 }
+
+const busyAdvice =
+  'the client of a busy connection keeps sending or waits for an answer, and only the protocols http and grpc let a proxy ' +
+  'move its requests; make the client reconnect, or use --requests-only if it may lose the connection';
 
 const linesMax = 20;
 

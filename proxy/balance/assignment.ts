@@ -96,7 +96,7 @@ export class Assignment {
     this.#choice.service.hedges.set(this, drop);
   }
 
-  /** Whether a drain waits for it. */
+  /** Whether its client may be waiting for an answer. One that is between two requests is not, or it could stay for ever. */
   isAwaited(nowMs: number): boolean {
     const phase = this.#dialogue?.phase(nowMs);
     return this.#isRequest || phase === 'waiting' || phase === 'unsure';

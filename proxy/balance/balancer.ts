@@ -271,19 +271,20 @@ export class Balancer {
       const bySlot = new Map<string, OpenTraffic>();
       for (const { dialogues, instance, open, requests } of all.loads()) {
         if (open === 0 || (this.statusOf(instance) ?? 'draining') !== 'draining') continue;
-        const phases = { waiting: 0, unsure: 0, idle: 0, closed: 0 };
+        const phases = { waiting: 0, busy: 0, unsure: 0, idle: 0, closed: 0 };
         for (const dialogue of dialogues) phases[dialogue.phase(nowMs)]++;
         if (phases.closed === open) continue;
+        const inUse = phases.waiting + phases.busy;
         const { datacenter, service, slot } = instance;
         const before = bySlot.get(slot);
         bySlot.set(slot, {
           service,
           slot,
           datacenter,
-          requests: (before?.requests ?? 0) + requests + phases.waiting,
-          waiting: (before?.waiting ?? 0) + phases.waiting,
+          requests: (before?.requests ?? 0) + requests + inUse,
+          waiting: (before?.waiting ?? 0) + inUse,
           unsure: (before?.unsure ?? 0) + phases.unsure,
-          connections: (before?.connections ?? 0) + open - requests - phases.waiting - phases.closed,
+          connections: (before?.connections ?? 0) + open - requests - inUse - phases.closed,
         });
       }
       return [...bySlot.values()];

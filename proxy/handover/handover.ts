@@ -106,7 +106,8 @@ export class Handover {
     this.#hasPassed = true;
     const ending = Array.from(this.#ending, (writer) => ({ writers: [writer] }));
     const connecting = [...this.connecting].map((tunnel) => tunnel.depart());
-    const departures = [...Array.from(this.joined, departureOf), ...connecting, ...ending, ...others].filter(
+    const joined = Array.from(this.joined, (each) => departureOf(each, this.#clock.monotonicMs()));
+    const departures = [...joined, ...connecting, ...ending, ...others].filter(
       ({ writers }) => writers.length > 0,
     );
     const parcels = departures.map((departure) => pack(departure));
@@ -144,7 +145,7 @@ export class Handover {
       const attempts = { finish: () => {}, save: () => parcel.label.work! };
       const parts = {
         ...unpackJoined(parcel),
-        dialogue: new Dialogue(parcel.label.dialogue),
+        dialogue: new Dialogue(parcel.label.dialogue, this.#clock.monotonicMs()),
         attempt: this.#share,
         attempts,
       };
@@ -164,9 +165,9 @@ export class Handover {
   }
 }
 
-function departureOf(joined: JoinedSockets): Departure {
+function departureOf(joined: JoinedSockets, nowMs: number): Departure {
   const [{ dialogue, owner }, writers] = [joined, joined.remaining()];
-  return { writers, work: writers.length === 2 ? owner.attempts.save() : undefined, dialogue: dialogue.save() };
+  return { writers, work: writers.length === 2 ? owner.attempts.save() : undefined, dialogue: dialogue.save(nowMs) };
 }
 
 /** Finds an instance for a client whose connection the last process was still opening. */

@@ -1,8 +1,10 @@
-// Whether a connection of an unknown protocol would lose something if its instance stopped now. It
-// judges by who has spoken last, and when. A drain waits while that is so. Pure.
+// Whether a connection of an unknown protocol is in use, so that its client would lose something if the
+// instance stopped. It judges by who has spoken last, and when. A drain waits while that is so. Pure.
 
 /** A pause of this length ends an answer. */
 const answerPauseMs = 5_000;
+/** A client that has sent nothing for this time is not expected to go on. */
+const requestPauseMs = 5_000;
 /** An answer that has arrived within this time is taken to be whole, unless it is the connection's first. */
 const briefMs = 200;
 /** The first byte of a WebSocket's pong, which asks for nothing (RFC 6455 section 5.5.3). */
@@ -26,12 +28,15 @@ const firstOfHttp = 'H'.charCodeAt(0);
 const startBytesMax = 1_024;
 const lastChunk: readonly number[] = [...Buffer.from('0\r\n\r\n')];
 
-export type Phase = 'waiting' | 'unsure' | 'idle' | 'closed';
+/** `busy`: the client has its answer, but asked so recently that it is likely to ask again. */
+export type Phase = 'waiting' | 'busy' | 'unsure' | 'idle' | 'closed';
 
 /** What the next process gets. Later releases read this form, so fields may only be added. */
 export interface SavedDialogue {
   readonly isAsked?: boolean;
   readonly isUpgraded?: boolean;
+  /** For how much longer it is `busy`. */
+  readonly busyMs?: number;
 }
 
 export class Dialogue {
@@ -53,14 +58,16 @@ export class Dialogue {
   #hasEnded = false;
   #beganMs = 0;
   #heardMs = Number.NEGATIVE_INFINITY;
+  #busyUntilMs: number;
 
-  constructor({ isAsked = false, isUpgraded = false }: SavedDialogue = {}) {
+  constructor({ busyMs = 0, isAsked = false, isUpgraded = false }: SavedDialogue = {}, nowMs = 0) {
+    this.#busyUntilMs = busyMs > 0 ? nowMs + busyMs : Number.NEGATIVE_INFINITY;
     this.isAsked = isAsked;
     this.#isUpgraded = isUpgraded;
   }
 
-  save(): SavedDialogue {
-    return { isAsked: this.isAsked, isUpgraded: this.#isUpgraded };
+  save(nowMs: number): SavedDialogue {
+    return { isAsked: this.isAsked, isUpgraded: this.#isUpgraded, busyMs: Math.max(0, this.#busyUntilMs - nowMs) };
   }
 
   clientSent(chunk: Buffer): void {
@@ -76,6 +83,8 @@ export class Dialogue {
       this.#start = chunk[0] === firstOfHttp ? chunk.toString('latin1', 0, startBytesMax) : '';
       this.#beganMs = nowMs;
     }
+    // Counted from the answer, so that the client's bytes need no look at the clock.
+    if (this.isAsked) this.#busyUntilMs = nowMs + requestPauseMs;
     this.isAsked = false;
     this.#heardMs = nowMs;
     this.#answerBytes += chunk.length;
@@ -94,6 +103,7 @@ export class Dialogue {
     const mayGoOn = this.#answers === 1 || this.#heardMs - this.#beganMs >= briefMs;
     const isFlowing = this.isBlocked || (mayGoOn && nowMs - this.#heardMs < answerPauseMs);
     if (isFlowing && !this.#isUpgraded) return 'waiting';
+    if (nowMs < this.#busyUntilMs) return 'busy';
     const isEarly = this.#overlaps && this.#answers <= handshake.answersMax && this.#answerBytes <= handshake.bytesMax;
     return (isEarly || this.#isPartOfHttp) && nowMs - this.#heardMs < unsureMs ? 'unsure' : 'idle';
   }

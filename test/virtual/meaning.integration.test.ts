@@ -347,7 +347,7 @@ test('a drain waits for a client that waits, whatever its protocol, and not for 
   const drain = (...flags: string[]) => world.rollcall('service', 'drain', 'slow', 'a', ...flags);
   t.regex(
     (await drain('--requests-only', '--timeout=1m')).stdout,
-    /^still open: 1 connection that waits for an answer/m,
+    /^still open: 1 busy connection/m,
   );
   t.like(await drain('--timeout=0s'), { code: 1 });
   server.kill('SIGUSR2');

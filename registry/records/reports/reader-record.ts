@@ -31,7 +31,7 @@ const openTraffic = v.object({
   requests: integer,
   /** The other connections of routes, tunnels and upgrades, which may stay forever. */
   connections: integer,
-  /** Connections whose clients wait for an answer. Absent if there are none, and in the records of older proxies. */
+  /** Connections whose clients wait for an answer, or keep sending. Absent if there are none, and in the records of older proxies. */
   waiting: v.optional(integer),
   /** Those of `connections` whose clients may be waiting too. Absent like `waiting`. */
   unsure: field.optionalNumber,

@@ -16,7 +16,18 @@ test('a client waits from its question until the answer', (t) => {
   dialogue.clientSent(question);
   t.is(dialogue.phase(3_600_000), 'waiting');
   dialogue.instanceSent(answer, 3_600_000);
-  t.is(dialogue.phase(3_600_000), 'idle');
+  t.is(dialogue.phase(3_605_000), 'idle');
+});
+
+test('a client that keeps asking is busy between its requests, also in the next process', (t) => {
+  const dialogue = used();
+  for (const nowMs of [0, 4_000, 8_000]) {
+    dialogue.clientSent(question);
+    dialogue.instanceSent(answer, nowMs);
+    t.is(dialogue.phase(nowMs + 3_999), 'busy');
+  }
+  const next = new Dialogue(dialogue.save(10_000), 100);
+  t.deepEqual([next.phase(3_099), next.phase(3_100), dialogue.phase(13_000)], ['busy', 'idle', 'idle']);
 });
 
 test('an answer that still arrives, or that waits for its reader, is not over', (t) => {
@@ -45,12 +56,12 @@ test('a connection that the instance has closed counts only if the client goes o
 });
 
 test('a WebSocket does not wait because of pongs or pushed messages, also in the next process', (t) => {
-  const dialogue = new Dialogue(new Dialogue({ isUpgraded: true }).save());
+  const dialogue = new Dialogue(new Dialogue({ isUpgraded: true }).save(0));
   for (const nowMs of [0, 1_000]) dialogue.instanceSent(answer, nowMs);
   dialogue.clientSent(Buffer.from([0x8a, 0x80, 1, 2, 3, 4]));
   t.is(dialogue.phase(1_000), 'idle');
   dialogue.clientSent(question);
-  t.is(new Dialogue(dialogue.save()).phase(1_000), 'waiting');
+  t.is(new Dialogue(dialogue.save(1_000)).phase(1_000), 'waiting');
 });
 
 test('the end of a TLS handshake may not be the answer, but a long or a later answer is', (t) => {
