@@ -18,6 +18,7 @@ export interface GathererOptions<Request, Response> {
 
 interface Group<Request, Response> {
   readonly requests: Request[];
+  operations: number;
   bytes: number;
   /** Undefined if each request must go alone. */
   readonly responses: Promise<readonly Response[] | undefined>;
@@ -31,11 +32,14 @@ export class Gatherer<Request, Response> {
     this.#options = options;
   }
 
-  async send(request: Request, bytes = 0): Promise<Response> {
+  /** `operations`: how many places it takes in the longest list of the transaction. */
+  async send(request: Request, bytes = 0, operations = 1): Promise<Response> {
     const filling = this.#filling;
-    const fits = filling && filling.requests.length < limits.operations && filling.bytes + bytes <= limits.bytes;
+    const fits =
+      filling && filling.operations + operations <= limits.operations && filling.bytes + bytes <= limits.bytes;
     const group = fits ? filling : this.#begin();
     const place = group.requests.push(request) - 1;
+    group.operations += operations;
     group.bytes += bytes;
     return (await group.responses)?.[place] ?? this.#options.one(request);
   }
@@ -48,7 +52,7 @@ export class Gatherer<Request, Response> {
       if (requests.length === 1) return undefined;
       return all(requests).catch((error: unknown) => (mayWorkAlone(error) ? undefined : Promise.reject(error)));
     });
-    this.#filling = { requests, bytes: 0, responses };
+    this.#filling = { requests, operations: 0, bytes: 0, responses };
     return this.#filling;
   }
 }
