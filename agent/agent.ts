@@ -15,6 +15,7 @@ import type { NameClaim } from '../registry/publish/name-claim.ts';
 import type { NodeDetails } from '../registry/records/nodes/node.ts';
 import { ProblemList } from '../registry/records/nodes/problem-list.ts';
 import { registerAgentMetrics } from './agent-metrics.ts';
+import type { SourcedService } from './definitions/definition-files.ts';
 import type { ContainerService } from './docker/containers.ts';
 import { GuardedServices } from './guarded-services.ts';
 import { Publisher } from './publish/publisher.ts';
@@ -62,6 +63,8 @@ export class Agent implements AgentControl {
   readonly guarded: GuardedServices | undefined;
   /** Reads the definition directory again, and resolves with its errors. */
   reload: () => Promise<readonly string[]> = async () => [];
+  /** Hears the last services of a container that no longer exists. */
+  onContainerRemoved: (services: readonly SourcedService[]) => void = () => {};
   readonly #options: AgentOptions;
   readonly #critical: CriticalServices;
   readonly #metricsPage: MetricsPage;

@@ -10,7 +10,8 @@ import { OpenSockets } from '../common/client/endpoints/open-sockets.ts';
 import { chosenAddress, followHostAddress } from '../common/client/host-address.ts';
 import type { Pace } from '../common/client/pace.ts';
 import { serverFacts } from '../common/client/server-facts.ts';
-import { hostNetwork } from '../common/host/host-network.ts';
+import { hardwareAddresses, hostNetwork } from '../common/host/host-network.ts';
+import { shutdownProbe } from '../common/host/shutdown-probe.ts';
 import { systemAddresses } from '../common/host/system-lookup.ts';
 import { ownCertificateEndMs } from '../common/metrics/certificate-metrics.ts';
 import { memoryInUse } from '../common/metrics/process-metrics.ts';
@@ -48,6 +49,7 @@ import { udpPorts } from './publish/udp-ports.ts';
 import { healthReader } from './read-health.ts';
 import { RegistryReader } from './registry-reader.ts';
 import { type ApiParts, serveApi } from './serve-api.ts';
+import { MachineMemory } from './store/machine-memory.ts';
 import { postJson } from './webhooks/post-json.ts';
 import { startWebhooks } from './webhooks/webhooks.ts';
 
@@ -63,6 +65,7 @@ interface Setup
     RoleEnvironment,
     AgentSettings {
   readonly data: DataDirectory;
+  readonly past: MachineMemory | undefined;
   readonly sockets: OpenSockets;
   readonly joined: JoinedAccess | undefined;
   readonly intentions: HostIntentions | undefined;
@@ -84,6 +87,13 @@ export async function prepare(values: AgentValues, environment: RoleEnvironment,
   last.own(settings.tokens);
   const data = await openDataDirectory(values.dataDir, settings.identity, { ...environment, disk: realDisk });
   last.own(data.files);
+  const machine = {
+    node: settings.identity.node,
+    home: data.home ?? '',
+    macs: hardwareAddresses(),
+    addresses: () => [...hostNetwork.addresses(), hostname()],
+  };
+  const past = data.files && last.own(await MachineMemory.open(data.files, machine, environment));
   const id = settings.details.id ?? (await savedNodeId(data.files, settings.identity.node));
   const details = { ...settings.details, ...(id !== undefined && { id }) };
   const sockets = new OpenSockets();
@@ -91,7 +101,7 @@ export async function prepare(values: AgentValues, environment: RoleEnvironment,
     ...memoryInUse(),
     certificateEndsMs: ownCertificateEndMs(),
   }));
-  const known = { ...environment, ...settings, details, values, data, figures, sockets };
+  const known = { ...environment, ...settings, details, values, data, past, figures, sockets };
   const onCallEnd = (hasFailed: boolean): void => figures.countCall(hasFailed);
   return {
     reporter: { role: 'agent', node: settings.identity.node },
@@ -204,6 +214,8 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
     waitsLimit: waitsLimit(setup.httpPlaces.length),
     descriptors: apiDescriptors(setup.httpPlaces.length),
     machine: { hostName: hostname(), process: ownProcess(), release: productVersion, home: data.home },
+    past: setup.past,
+    isShuttingDown: shutdownProbe(),
     isRunning,
     service: client,
     leaseTtlMs: values.leaseTtl,

@@ -13,7 +13,9 @@ import { Agent, type AgentOptions } from './agent.ts';
 import type { DataDirectory } from './data-directory.ts';
 import type { FileContent } from './definitions/definition-files.ts';
 import { AgentMemory } from './publish/agent-memory.ts';
+import { HostDrains } from './publish/host-drains.ts';
 import { recoverRegistrations } from './sources/registry-source.ts';
+import type { MachineMemory } from './store/machine-memory.ts';
 
 /** How long a stopping agent waits for the cluster to remove its registrations. */
 const revokeTimeoutMs = 3000;
@@ -37,6 +39,9 @@ export interface OpenAgentOptions extends Omit<AgentOptions, 'store' | 'recall' 
   readonly udpPorts: () => ReadonlySet<number>;
   /** See `NameClaimOptions`. */
   readonly mayBeCopy?: boolean | undefined;
+  /** Undefined without a data directory. */
+  readonly past?: MachineMemory | undefined;
+  readonly isShuttingDown?: RegistrarOptions['isShuttingDown'];
   /** For the record of its lease. */
   readonly machine?: Omit<HolderHost, 'address'>;
   /** Whether the `process` of such a record runs on this machine. */
@@ -58,7 +63,7 @@ export interface OpenedAgent {
 }
 
 export function openAgent(options: OpenAgentOptions): OpenedAgent {
-  const { clock, data, dropExpired, leaseTtlMs, log, node } = options;
+  const { clock, data, dropExpired, leaseTtlMs, log, node, past } = options;
   const { files, fileVersions, journal, states, store } = data;
   const claim = new NameClaim(options);
   const agent = new Agent({
@@ -68,7 +73,12 @@ export function openAgent(options: OpenAgentOptions): OpenedAgent {
     recall: (serviceId, check) => states.recall(serviceId, check),
     recallService: (serviceId) => states.recallService(serviceId),
     onMemory: () => states.changed(),
+    isOfOriginal: past && ((address) => past.isOfOriginal(address)),
   });
+  if (past !== undefined) past.onChange = () => agent.table.originalChanged();
+  const isCopy = options.mayBeCopy === true || past?.isCopy === true;
+  const drains = new HostDrains({ ...options, isCopy, table: agent.table });
+  agent.onContainerRemoved = (services) => drains.removed(services);
   const memory = new AgentMemory(options);
   if (options.hasFiles) agent.files.recall(fileVersions.last);
   if (files !== undefined) {
@@ -80,6 +90,7 @@ export function openAgent(options: OpenAgentOptions): OpenedAgent {
   const publish = async (to: Registrar): Promise<void> => {
     agent.guarded?.begin();
     states.begin(() => agent.table.memories());
+    const inherited = drains.inherit(agent.files.last);
     const last = { node, leaseIds: journal.last?.leaseIds };
     const recovery = await recoverRegistrations({
       ...options,
@@ -91,6 +102,7 @@ export function openAgent(options: OpenAgentOptions): OpenedAgent {
       leaseId: () => to.leaseId,
       isStopped: () => isStopped,
     });
+    if (!(await inherited)) return;
     agent.publisher.begin(to);
     to.complete({ replacesPredecessor: await recovery.replacesPredecessor });
   };
@@ -115,6 +127,7 @@ export function openAgent(options: OpenAgentOptions): OpenedAgent {
         journal,
         holder,
         claim,
+        isCopy,
         onDenied,
         merge: (key, stored) => agent.table.adoptTags(key, stored),
       });
@@ -124,6 +137,7 @@ export function openAgent(options: OpenAgentOptions): OpenedAgent {
     },
     async stop({ handsOver }) {
       agent.stopChecks();
+      drains.close();
       await atMost(
         clock,
         saveTimeoutMs,

@@ -16,7 +16,7 @@ import {
   type TxnResponse,
 } from '../common/wire/api/generated/messages.ts';
 import { isUnchanged, remove } from '../common/wire/api/txn.ts';
-import { keyOfDrained } from '../registry/records/drains/drained-instances.ts';
+import { keyOfDrained, nodeDrainRecords } from '../registry/records/drains/drained-instances.ts';
 import { noteOperation, withOptionalNote } from '../registry/records/journal/change-note.ts';
 import { nodeOfSlot } from '../registry/records/layouts/instance-slot.ts';
 import { parseKey } from '../registry/records/layouts/key-layout.ts';
@@ -50,9 +50,10 @@ export function txnWithNote(
   return orExit(change);
 }
 
-/** That of the instance which the operation changes or drains. */
+/** The node that the operation drains, or whose instance it changes or drains. */
 function nodeOf(operation: RequestOp | undefined): string | undefined {
   const key = String((operation?.requestPut ?? operation?.requestDeleteRange)?.key);
+  if (key.startsWith(nodeDrainRecords.prefix)) return nodeDrainRecords.nameOf(key);
   const place = parseKey(keyOfDrained(key) ?? key);
   return place.kind === 'instance' ? nodeOfSlot(place.id) : undefined;
 }

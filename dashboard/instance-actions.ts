@@ -20,11 +20,11 @@ import type { Catalog } from '../registry/catalog/catalog.ts';
 import { bridgeProgress, concernedBridges } from '../registry/presence/bridge-progress.ts';
 import { confirmationSpreadMs, drainProgress } from '../registry/presence/drain-progress.ts';
 import {
-  covers,
   drainedKey,
   drainedPrefix,
   drainedTtlSeconds,
   formatDrainedMark,
+  marksToUndo,
   parseMark,
 } from '../registry/records/drains/drained-instances.ts';
 import { formatInstance, givenNameOf, type Instance } from '../registry/records/instances/instance.ts';
@@ -126,14 +126,17 @@ export async function drainProgressOf(
   return { confirmed, missing: [...missing, ...busy, ...bridges.missing, ...inConsul], ttlSeconds };
 }
 
-/** Its own mark, and those that cover it across a bridge. */
+/** Its own mark, those of its former keys, and those that cover it across a bridge. */
 async function marksOf(access: ActionAccess, { service, slot }: InstanceAction): Promise<readonly KeyValue[]> {
   const instance = instanceOf(await read(access, instanceKey(service, slot)));
   const { kvs } = await access.service.range(RangeRequest.create(prefixRange(drainedPrefix(service))), access.call());
-  return kvs.filter((kv) => {
-    const mark = parseMark(kv);
-    return mark !== undefined && (instance === undefined ? mark.slot === slot : covers(mark, instance));
-  });
+  const marks = new Map(kvs.flatMap((kv) => [parseMark(kv)].flatMap((mark) => (mark ? [[mark, kv] as const] : []))));
+  if (instance === undefined) return [...marks].flatMap(([mark, kv]) => (mark.slot === slot ? kv : []));
+  const registered = new Set<string>();
+  for (const { slot } of marksToUndo([...marks.keys()], instance, registered)) {
+    if ((await read(access, instanceKey(service, slot))) !== undefined) registered.add(slot);
+  }
+  return marksToUndo([...marks.keys()], instance, registered).map((mark) => marks.get(mark)!);
 }
 
 function instanceOf(stored: KeyValue | undefined): Instance | undefined {
@@ -170,7 +173,7 @@ async function markOf({ service, call }: ActionAccess, action: InstanceAction, s
   const key = Buffer.from(drainedKey(action.service, action.slot));
   const lease = (await grantDiscoveryLease(service, LeaseGrantRequest.create({ ttl: drainedTtlSeconds }), call())).id;
   const spreadMs = await confirmationSpreadMs(service, [action], call());
-  return put(key, formatDrainedMark(action.nowMs, spreadMs, instanceOf(stored)), lease);
+  return put(key, formatDrainedMark(action.nowMs, spreadMs, instanceOf(stored), 'instance'), lease);
 }
 
 /** `resume` is for records that were written as draining. */

@@ -7,7 +7,13 @@ import { ApiError, Status } from '../common/wire/api/status.ts';
 import { put, remove } from '../common/wire/api/txn.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import { callsOf } from '../registry/records/call-limits.ts';
-import { drainedKey, formatDrainedMark, nodeDrainRecords } from '../registry/records/drains/drained-instances.ts';
+import {
+  type DrainMark,
+  drainedKey,
+  endsWithNode,
+  formatDrainedMark,
+  nodeDrainRecords,
+} from '../registry/records/drains/drained-instances.ts';
 import { noteOperation, withOptionalNote } from '../registry/records/journal/change-note.ts';
 import { nodeOfSlot } from '../registry/records/layouts/instance-slot.ts';
 import { agentReleases, leaseRecords } from '../registry/records/leases/lease-record.ts';
@@ -43,12 +49,14 @@ export async function changeNode(
   const isKnown = (catalog.node(node) ?? catalog.failed.node(node))?.name === node || catalog.drains.hasNode(node);
   if (!isKnown) throw new ApiError(Status.NOT_FOUND, 'this node is not registered');
   // The command also sets a mark for each instance.
-  const marks = verb === 'drain' ? [] : [...catalog.drains.all()].filter(({ slot }) => nodeOfSlot(slot) === node);
+  const ofNode = catalog.drains.ofNode(node);
+  const isEnding = (mark: DrainMark): boolean => nodeOfSlot(mark.slot) === node && endsWithNode(mark, ofNode);
+  const marks = verb === 'drain' ? [] : [...catalog.drains.all()].filter(isEnding);
   for (const { service, slot } of marks) client.permit(toChangeInstance(service, drainedKey(service, slot)));
   const key = nodeDrainRecords.key(node);
   const operations =
     verb === 'drain'
-      ? [put(key, formatDrainedMark(nowMs))]
+      ? [put(key, ofNode ?? formatDrainedMark(nowMs))]
       : [remove(key), ...marks.map(({ service, slot }) => remove(drainedKey(service, slot)))];
   const note = noteOperation(writer, {
     by: client.name,
@@ -64,7 +72,7 @@ export async function changeNode(
     if (!isApiError(error, 'permissionDenied')) throw error;
     throw new ApiError(
       Status.PERMISSION_DENIED,
-      'this page may not drain a whole node; use the dashboard of a core node, as an operator',
+      'this page may not drain this node; use the dashboard of a core node, as an operator',
     );
   }
 }

@@ -36,9 +36,12 @@ export interface HostCase {
 /**
  * `clear`: finish the removal of this name. `sign`: the host may have a certificate, and its role.
  * `signIfFull`: the same, if the cluster has no space for the change. It then takes no token either.
+ * `drainsFrom`: the former name of the host, whose drains must be copied before the change.
  */
 export type HostStep =
-  (Change & { readonly signIfFull?: HostRecord }) | { readonly clear: string } | { readonly sign: HostRecord };
+  | (Change & { readonly signIfFull?: HostRecord; readonly drainsFrom?: string })
+  | { readonly clear: string }
+  | { readonly sign: HostRecord };
 
 /** A request, with what the core node knows about its caller. */
 export type Received<Request> = Request & Pick<Applicant, 'key' | 'from'>;

@@ -62,8 +62,11 @@ export function moveHost(facts: HostCase, token: ShownToken, holder: string): Ho
   const formerNames = withFormerName(host, { name: holder, kind, atMs: nowMs }, node);
   const rights = { granted: grantedIn(facts.role, holder, host), formerRights: noPermissions };
   const renamed = { ...host, ...rights, formerNames, joinedMs: nowMs, renamedMs: nowMs };
+  // A machine that may be a copy must leave the drains to its original. Its agent copies them if it is none.
+  const hasMovedDrains = kind === 'left';
   return {
-    writes: { ...removal(records, holder, 'renamed', nowMs), ...claimOf(node, renamed) },
+    writes: { ...removal(records, holder, 'renamed', nowMs, { hasMovedDrains }), ...claimOf(node, renamed) },
+    ...(hasMovedDrains && { drainsFrom: holder }),
     line: ['a host has been renamed', { node, formerNode: holder, from: request.from }],
     note: { node: holder, why: `it was renamed to ${node}` },
   };

@@ -28,12 +28,13 @@ export function removal(
   node: string,
   cause: RemovalRecord['cause'],
   nowMs: number,
+  more?: Pick<RemovalRecord, 'hasMovedDrains'>,
 ): Change['writes'] {
   const host = records.hosts.get(node);
   const isClaimed = records.claims.get(foldedName(node))?.node === node;
   return {
     [hostRecords.key(node)]: undefined,
-    [removalRecords.key(node)]: { key: host?.key ?? '', cause, atMs: nowMs } satisfies RemovalRecord,
+    [removalRecords.key(node)]: { key: host?.key ?? '', cause, atMs: nowMs, ...more } satisfies RemovalRecord,
     ...(isClaimed && { [claimKey(node)]: undefined }),
     ...(host !== undefined && { [claimOfKey(host.key)]: undefined }),
     ...(cause !== 'renamed' && { [cause === 'forgotten' ? expulsionRecord.key() : departureRecord.key()]: {} }),
@@ -113,6 +114,11 @@ export function leftBehind(node: string, services: readonly string[], cause: Rem
   );
   const marks = cause === 'ephemeral' ? [one(nodeDrainRecords.key(node))] : [];
   return [...written, ...kept.map((prefix) => prefixRange(prefix)), one(failedNodeRecords.key(node)), ...marks];
+}
+
+/** The drains of a name. */
+export function drainsOf(node: string, services: readonly string[]): KeyRange[] {
+  return [...services.map((service) => ownKeys(drainRecords, node, service)), ownKeys(nodeDrainRecords, node)];
 }
 
 export function expiry(records: KnownRecords, node: string, why: string, nowMs: number): Change {

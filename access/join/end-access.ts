@@ -20,7 +20,7 @@ import { endLeases } from '../etcd-roles/change-access.ts';
 import { agentUser } from '../etcd-roles/wanted-access.ts';
 import { guardedIn, servicesIn } from '../identity/host-permissions.ts';
 import type { Change, KnownRecords } from '../identity/known-records.ts';
-import { dependents, hostsCalled, leftBehind, removal, revocation } from '../identity/removal.ts';
+import { dependents, drainsOf, hostsCalled, leftBehind, removal, revocation } from '../identity/removal.ts';
 import type { JoinStore } from './join-store.ts';
 import { leaveEndpoints } from './left-endpoints.ts';
 
@@ -124,7 +124,10 @@ export async function clearHost(
   const guarded = guardedIn(role ?? []).map((each) => each.name);
   const services = [...new Set([...(removed?.services ?? []), ...guarded, ...servicesIn(role ?? [], node)])];
   if (cause !== 'renamed') await unless(['noSpace'], () => leaveEndpoints(store, node, guarded));
-  if (!(await store.deleteAll(leftBehind(node, services, cause), [isAbsent(hostRecords.key(node))]))) return;
+  // Seconds after the instances, so that no reader has one of them without its mark.
+  const drains = isFinal && removed?.hasMovedDrains ? drainsOf(node, services) : [];
+  if (!(await store.deleteAll([...leftBehind(node, services, cause), ...drains], [isAbsent(hostRecords.key(node))])))
+    return;
   await endLeases(service, node, call);
   if (cause !== 'renamed') await endSessionsOf(store, node);
   if (role !== undefined)

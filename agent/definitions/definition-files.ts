@@ -105,8 +105,8 @@ export class DefinitionFiles {
     this.#owners = new Map([...this.#owners, ...Object.entries(owners)]);
   }
 
-  /** Before the first `load`: the versions that an earlier agent knew, by file name. */
-  recall(versions: ReadonlyMap<string, FileVersions>): void {
+  /** Before the first `load`: the versions that an earlier agent knew, by file name. Returns its services. */
+  recall(versions: ReadonlyMap<string, FileVersions>): LoadedDefinitions['services'] {
     for (const [name, { good }] of versions) {
       if (good === undefined) continue;
       const parsed = this.#parse(name, good);
@@ -115,11 +115,12 @@ export class DefinitionFiles {
       this.#take(name, isStrange ? parseDefinitions(name, good, this.#defaults, true) : parsed);
     }
     // These files share no ids, so now it is known to which file each id belongs.
-    this.#merge([...versions.keys()].sort(), []);
+    const { services } = this.#merge([...versions.keys()].sort(), []);
     for (const [name, known] of versions) {
       for (const text of known.later) this.#take(name, this.#parse(name, text));
       this.#versions.set(name, known);
     }
+    return services;
   }
 
   /** Applies the current contents of the whole directory, by file name. */

@@ -49,6 +49,8 @@ export interface ContainersOptions extends TaskEnvironment {
   readonly memory?: ContainerMemory;
   /** Receives the services of all containers. Unchanged definitions are the same objects. */
   readonly onServices: (services: readonly ContainerService[]) => void;
+  /** Receives the last services of a container that somebody has removed. */
+  readonly onRemoved?: (services: ContainerServices['services']) => void;
   /** Receives the service of each address that only containers of this one service have. */
   readonly onAddresses?: (services: ReadonlyMap<string, string>) => void;
   /** Receives all containers that have processes, once the engine has listed them. */
@@ -68,6 +70,8 @@ interface Known extends ContainerServices {
 export class Containers {
   readonly #options: ContainersOptions;
   readonly #task: Task;
+  /** By the id of the container, also after its end. */
+  readonly #lastServices = new Map<string, ContainerServices['services']>();
   /** Ends the pause between two rounds. */
   readonly #waiting = new Set<() => void>();
   readonly #unreadable: ThrottledLog;
@@ -195,6 +199,8 @@ export class Containers {
       this.#changed.set(change.id, change.isEnd || this.#changed.get(change.id) === true);
       // The engine may be too busy to be asked.
       if (change.isEnd && this.#known.delete(change.id)) this.#publish();
+      const removed = change.isRemoved && this.#lastServices.get(change.id);
+      if (removed && this.#lastServices.delete(change.id)) this.#options.onRemoved?.(removed);
     } else return;
     this.#wake();
   }
@@ -281,6 +287,8 @@ export class Containers {
   #note(id: string, { container, isVisible, network }: Omit<Known, keyof ContainerServices>): void {
     const before = this.#known.get(id);
     const after = containerServices(container, this.#options.rules);
+    if (after.services.length > 0) this.#lastServices.set(id, after.services);
+    if (this.#lastServices.size > 2 * containersMax) this.#lastServices.delete(this.#lastServices.keys().next().value!);
     const isSame = JSON.stringify(before?.services) === JSON.stringify(after.services);
     this.#known.set(id, { ...after, ...(isSame ? { services: before!.services } : {}), container, isVisible, network });
   }

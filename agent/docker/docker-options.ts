@@ -10,6 +10,7 @@ import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { GuardedContainer } from '../../network/intentions/callers.ts';
 import type { ProblemList } from '../../registry/records/nodes/problem-list.ts';
 import type { HostUsage } from '../../registry/usage/host-usage.ts';
+import type { SourcedService } from '../definitions/definition-files.ts';
 import type { DataFiles } from '../store/data-files.ts';
 import { openContainerMemory } from './container-memory.ts';
 import { type ContainerService, Containers } from './containers.ts';
@@ -50,6 +51,7 @@ export interface ContainerParts extends TaskEnvironment {
   readonly usage?: Pick<HostUsage, 'containers'> | undefined;
   readonly agent: {
     setContainers(services: readonly ContainerService[]): void;
+    onContainerRemoved(services: readonly SourcedService[]): void;
     readonly guarded?: { setContainers(containers: readonly GuardedContainer[]): void } | undefined;
     readonly problems: ProblemList;
   };
@@ -75,6 +77,7 @@ export async function startContainers(
     random,
     tasks,
     onServices: (services) => agent.setContainers(services),
+    onRemoved: (services) => agent.onContainerRemoved(services),
     onGuarded: (all) => agent.guarded?.setContainers(all),
     onAddresses(services) {
       if (usage === undefined) return;

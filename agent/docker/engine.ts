@@ -45,11 +45,14 @@ export interface ContainerEvent {
   readonly id: string;
   /** The container has ended. */
   readonly isEnd: boolean;
+  /** It no longer exists. */
+  readonly isRemoved?: true;
 }
 
 /** Others, such as `exec_start`, say nothing about the service. Podman has `died` and `remove`. */
 const relevant = /^(?:start|restart|die|died|stop|kill|pause|unpause|rename|update|destroy|remove|health_status)\b/;
 const ends = /^(?:die|died|destroy|remove)$/;
+const removals = /^(?:destroy|remove)$/;
 
 /**
  * `{"Type": "container", "Action": "health_status: healthy", "Actor": {"ID": "4f…"}}`. A container
@@ -65,5 +68,7 @@ export function containerEvent(event: unknown): ContainerEvent | undefined {
   const id = member ?? actor.ID ?? event.id;
   if (typeof action !== 'string' || typeof id !== 'string' || !idPattern.test(id)) return undefined;
   if (isNetwork) return /^(?:dis)?connect$/.test(action) ? { id, isEnd: false } : undefined;
-  return relevant.test(action) ? { id, isEnd: ends.test(action) } : undefined;
+  return relevant.test(action)
+    ? { id, isEnd: ends.test(action), ...(removals.test(action) && { isRemoved: true }) }
+    : undefined;
 }

@@ -1,5 +1,6 @@
 // Publishes the instance of `rollcall run` directly in the cluster, under a lease of its own.
 
+import { shutdownProbe } from '../../common/host/shutdown-probe.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
@@ -34,6 +35,7 @@ export class LeasePublication implements Publication {
       leaseTtlSeconds: Math.ceil(leaseTtlMs / 1000),
       holder: { node, name: 'run', dropExpired },
       onRefused: onChange,
+      isShuttingDown: shutdownProbe(),
     });
   }
 

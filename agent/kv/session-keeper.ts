@@ -5,6 +5,7 @@
 
 import { isDenied } from '../../common/client/is-denied.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { renewLeases } from '../../common/client/renew-leases.ts';
 import { followKeys } from '../../common/client/watch/follow-keys.ts';
 import type { Mirror } from '../../common/client/watch/mirror.ts';
 import { WatchStream } from '../../common/client/watch/watch-stream.ts';
@@ -14,7 +15,6 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isEndless, moveSessionsOf } from '../../registry/kv/node-sessions.ts';
-import { renewLeases } from '../../registry/publish/renew-leases.ts';
 import type { CheckStatus } from '../../registry/records/instances/instance.ts';
 import { nodeSessionsPrefix } from '../../registry/records/kv/kv-records.ts';
 import { agentSessionTtlMs, boundChecks, isKeptByAgent, readSession, type Session } from './session.ts';

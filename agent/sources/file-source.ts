@@ -2,7 +2,12 @@
 // decides what each file defines, and which version of a broken one counts.
 
 import type { Logger } from '../../common/log.ts';
-import { DefinitionFiles, type FileContent, type FileVersions } from '../definitions/definition-files.ts';
+import {
+  DefinitionFiles,
+  type FileContent,
+  type FileVersions,
+  type SourcedService,
+} from '../definitions/definition-files.ts';
 import { formatProblem } from '../definitions/field-reader.ts';
 import { nodeSubject } from '../state/maintenance.ts';
 import type { ServiceTable } from '../state/service-table.ts';
@@ -18,6 +23,8 @@ export interface FileSourceOptions {
 export class FileSource {
   /** The problems of the last `set` that are more than warnings. */
   errors: readonly string[] = [];
+  /** The services of the files when the last agent ended. */
+  last: readonly SourcedService[] = [];
   readonly #options: FileSourceOptions;
   readonly #files: DefinitionFiles;
   #contents: ReadonlyMap<string, FileContent> = new Map();
@@ -33,7 +40,7 @@ export class FileSource {
 
   /** Before the first `set`: what the last agent returned there. */
   recall(versions: ReadonlyMap<string, FileVersions>): void {
-    this.#files.recall(versions);
+    this.last = this.#files.recall(versions);
     this.#inLastFiles = this.#files.serviceIds;
   }
 

@@ -3,6 +3,7 @@
 
 import type { CheckStatus } from '../../registry/records/instances/instance.ts';
 import type { Locality } from '../../registry/records/instances/locality.ts';
+import { copiedAddressCheckId } from '../../registry/records/instances/verdict-advice.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import type { RunningCheck } from '../checks/running-check.ts';
 import { checkTiming } from '../definitions/check-timing.ts';
@@ -34,6 +35,8 @@ export interface Surroundings {
   readonly hostAddress: () => string | undefined;
   /** Present while the host has lost its address. A check on loopback would not notice that. */
   readonly addressReport?: () => CheckReport | undefined;
+  /** Whether the address is that of the machine of which this one is a copy. The checks would pass there. */
+  readonly isOfOriginal?: ((address: string) => boolean) | undefined;
   /** Checks and maintenance of the node. */
   readonly nodeReports: () => readonly CheckReport[];
   readonly isGuarded?: ((definition: ServiceDefinition, address: string) => boolean) | undefined;
@@ -44,6 +47,15 @@ interface DatedStatus {
   readonly status: CheckStatus;
   readonly since: number;
 }
+
+const originalReport: CheckReport = {
+  id: copiedAddressCheckId,
+  name: 'Address',
+  type: 'address',
+  status: 'critical',
+  since: 0,
+  summary: 'its address belongs to the machine of which this host is a copy',
+};
 
 export class Service implements LocalService {
   readonly source: string;
@@ -126,12 +138,13 @@ export class Service implements LocalService {
 
   #reports(): readonly CheckReport[] {
     const { maintenance } = this;
-    const { addressReport, hostAddress } = this.#surroundings;
+    const { addressReport, hostAddress, isOfOriginal } = this.#surroundings;
     const ofAddress = addressReport?.();
     return [
       ...this.checks.filter(isHealthCheck).map(reportOf),
       ...(maintenance === undefined ? [] : [maintenanceReport(this.definition.id, maintenance)]),
       ...(ofAddress !== undefined && this.address === hostAddress() ? [ofAddress] : []),
+      ...(isOfOriginal?.(this.address ?? '') ? [originalReport] : []),
       ...this.#surroundings.nodeReports(),
     ];
   }

@@ -24,7 +24,7 @@ import { type Effect, type RowEvent, transition } from './transition.ts';
 export interface ServiceTableOptions
   extends RunningChecksOptions,
     RegistrationRoomOptions,
-    Pick<Surroundings, 'isGuarded'> {
+    Pick<Surroundings, 'isGuarded' | 'isOfOriginal'> {
   readonly node: string;
   /** For services without an address of their own. Call `hostMoved` when it has changed. */
   readonly hostAddress: () => string | undefined;
@@ -78,6 +78,7 @@ export class ServiceTable {
       addressReport: () => this.#addressReport,
       nodeReports,
       isGuarded: options.isGuarded,
+      isOfOriginal: options.isOfOriginal,
       maintenanceOf: (id) => this.row(id).maintenance,
     };
   }
@@ -134,6 +135,11 @@ export class ServiceTable {
       this.#addressReport = absence ? { ...check, since: this.#options.clock.wallMs(), summary: absence } : undefined;
     for (const entry of [...this.#entries.values()]) this.#perform(entry, { kind: 'run' });
     if (isNews) this.#reportsChanged(nodeSubject);
+  }
+
+  /** `isOfOriginal` may have other results. */
+  originalChanged(): void {
+    this.#reportsChanged(nodeSubject);
   }
 
   /** `isGuarded` may have other results. */

@@ -119,7 +119,7 @@ function outcomeOf(row: Row, event: RowEvent, now: Circumstances): Outcome {
       return followed(row, { ...row, maintenance }, [save('maintenance', row.id, maintenance)]);
     }
     case 'critical for too long': {
-      const note = ownNote(now, `check ${event.checkId} was critical for too long`);
+      const note = absenceNote(now, `check ${event.checkId} was critical for too long`);
       const chosen = chosenService(row);
       if (chosen?.source !== apiSource) return followed(row, { ...row, abandoned: chosen?.definition }, [], note);
       const ended = deregistered(row, note, now);
@@ -161,7 +161,7 @@ function redefined(before: Row, changed: Row, removal: ChangeNote | undefined): 
 function containerChanged(before: Row, container: ContainerService | undefined, now: Circumstances): Outcome {
   const changed = { ...before, container };
   if (container === undefined) {
-    return redefined(before, changed, before.container && ownNote(now, `${before.container.source} has ended`));
+    return redefined(before, changed, before.container && absenceNote(now, `${before.container.source} has ended`));
   }
   // It is submitted again with the next change of any container.
   if (chosenService(before) === undefined && now.refusalOf(container.definition) !== undefined)
@@ -230,6 +230,11 @@ function save(kind: EntryKind, id: string, value: unknown): Effect {
 
 function ownNote({ node }: Circumstances, why: string): ChangeNote {
   return { by: holderText({ node, holder: 'agent' }), why };
+}
+
+/** Nobody has removed the service, so it may return. */
+function absenceNote(now: Circumstances, why: string): ChangeNote {
+  return { ...ownNote(now, why), keepsDrain: true };
 }
 
 function quote(text: string): string {

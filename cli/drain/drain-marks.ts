@@ -1,8 +1,9 @@
 // Sets the marks of drained instances and nodes, or takes them back.
 
+import { retryOnConflict } from '../../common/client/conflicts.ts';
 import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
-import { LeaseGrantRequest } from '../../common/wire/api/generated/messages.ts';
-import { put, remove } from '../../common/wire/api/txn.ts';
+import { LeaseGrantRequest, type RequestOp } from '../../common/wire/api/generated/messages.ts';
+import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
 import { confirmationSpreadMs } from '../../registry/presence/drain-progress.ts';
 import {
   type DrainMark,
@@ -17,13 +18,14 @@ import {
 import type { Instance } from '../../registry/records/instances/instance.ts';
 import { changeWithNote } from '../change-author.ts';
 import { storeOf } from '../cluster-call.ts';
-import { orExit } from '../exit-error.ts';
+import { failure, orExit } from '../exit-error.ts';
 import { readRows } from '../reads/registry-read.ts';
 import { withRoleAdvice } from '../role-advice.ts';
 import type { Session } from '../session.ts';
 
 /** etcd's default --max-txn-ops is 128. */
 const marksPerCall = 100;
+const attemptsMax = 5;
 
 /** Instead of the instance, an undo may know only its key. */
 export type Marked = Pick<Instance, 'service' | 'slot'> | Instance;
@@ -32,28 +34,42 @@ export interface MarkChange {
   readonly isDrained: boolean;
   /** For the journal. */
   readonly command: string;
+  /** Set for the drain of a node: whether a mark that exists is a part of that drain already. */
+  readonly isOfNode?: ((mark: DrainMark) => boolean) | undefined;
 }
 
 /** Sets the marks, or takes them back. Resolves with the revision from which on they are set. */
 export async function markDrained(
   session: Session,
   instances: readonly Marked[],
-  { isDrained, command }: MarkChange,
+  { isDrained, command, isOfNode }: MarkChange,
 ): Promise<number> {
   const { client, clock } = session;
   const spreadMs = isDrained ? await orExit(confirmationSpreadMs(client, instances, session.call())) : 0;
-  const sinceMs = clock.wallMs();
+  const nowMs = clock.wallMs();
   const grant = LeaseGrantRequest.create({ ttl: drainedTtlSeconds });
-  const lease = isDrained ? (await orExit(grantDiscoveryLease(client, grant, session.call()))).id : 0n;
-  const operations = instances.map((instance) => {
-    const key = Buffer.from(drainedKey(instance.service, instance.slot));
-    const value = formatDrainedMark(sinceMs, spreadMs, 'id' in instance ? instance : undefined);
-    return isDrained ? put(key, value, lease) : remove(key);
-  });
+  const needsLease = isDrained && instances.length > 0;
+  const lease = needsLease ? (await orExit(grantDiscoveryLease(client, grant, session.call()))).id : 0n;
   const services = new Set(instances.map(({ service }) => service));
   const role = services.size === 1 ? `operator:${[...services][0]}` : 'operator';
-  for (let start = 0; start < operations.length; start += marksPerCall) {
-    await withRoleAdvice(changeWithNote(session, operations.slice(start, start + marksPerCall), command), role);
+  const keyOf = ({ service, slot }: Marked): string => drainedKey(service, slot);
+  const operationOf = (instance: Marked, before: DrainMark | undefined): RequestOp => {
+    if (!isDrained) return remove(keyOf(instance));
+    // The drain of a single instance outlasts that of its node. It is written again only to be confirmed.
+    const isSingle = isOfNode === undefined || (before !== undefined && !isOfNode(before));
+    const sinceMs = (isSingle && drainRecords.parse(before?.value).since) || nowMs;
+    const identity = 'id' in instance ? instance : undefined;
+    return put(keyOf(instance), formatDrainedMark(sinceMs, spreadMs, identity, isSingle ? 'instance' : 'node'), lease);
+  };
+  const exhausted = (): Error => failure('others keep changing the drains of these instances; try again');
+  for (let start = 0; start < instances.length; start += marksPerCall) {
+    const part = instances.slice(start, start + marksPerCall);
+    await retryOnConflict({ attemptsMax, exhausted }, async () => {
+      const before = new Map((isOfNode ? await readMarks(session) : []).map((mark) => [keyOf(mark), mark]));
+      const compare = isOfNode ? part.map(keyOf).map((key) => isUnchanged(key, before.get(key)?.modRevision ?? 0)) : [];
+      const operations = part.map((instance) => operationOf(instance, before.get(keyOf(instance))));
+      return (await withRoleAdvice(changeWithNote(session, operations, command, compare), role)) || undefined;
+    });
   }
   const last = instances.at(-1);
   if (last === undefined) return 0;
@@ -65,10 +81,21 @@ export async function readMarks(session: Session, service?: string): Promise<rea
   return (await readRows(session, drainedPrefix(service))).rows.flatMap((row) => parseMark(row) ?? []);
 }
 
-/** The mark has no lease: it lasts until it is taken back. */
-export async function markNode(session: Session, node: string, { isDrained, command }: MarkChange): Promise<void> {
-  const key = Buffer.from(nodeDrainRecords.key(node));
-  const value = Buffer.from(formatDrainedMark(session.clock.wallMs()));
-  const operation = isDrained ? put(key, value) : remove(key);
-  await changeWithNote(session, [operation], command);
+/** The value of the mark of a node. */
+export async function readNodeMark(session: Session, node: string): Promise<Buffer | undefined> {
+  return (await nodeDrainRecords.getRaw(storeOf(session), node))?.value;
+}
+
+/** Without a value, it takes the mark back. The mark has no lease. */
+export async function markNode(
+  session: Session,
+  node: string,
+  value: Buffer | undefined,
+  command: string,
+): Promise<void> {
+  const key = nodeDrainRecords.key(node);
+  await withRoleAdvice(
+    changeWithNote(session, [value === undefined ? remove(key) : put(key, value)], command),
+    'operator',
+  );
 }

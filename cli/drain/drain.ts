@@ -1,27 +1,27 @@
 // `service drain` and `node drain`: take instances out of the answers without stopping them, and
 // return when nobody gets them any more, and the requests of proxies there are over.
 
-import { isDenied } from '../../common/client/is-denied.ts';
 import { printableLine } from '../../common/printable-text.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { shellWord } from '../../common/shell-word.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
 import type { BridgeProgress } from '../../registry/presence/bridge-progress.ts';
 import {
+  covers,
   type DrainMark,
+  endsWithNode,
+  formatDrainedMark,
   marksToUndo,
-  nodeDrainRecords,
   processOf,
   withoutTwins,
 } from '../../registry/records/drains/drained-instances.ts';
 import { type Instance, isServing } from '../../registry/records/instances/instance.ts';
 import { isStoppedInConsul, whyStaysOut } from '../../registry/records/instances/verdict.ts';
-import { nodeOfSlot } from '../../registry/records/layouts/instance-slot.ts';
+import { idOfSlot, nodeOfSlot } from '../../registry/records/layouts/instance-slot.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { isSyncNode } from '../../registry/records/names/node-name.ts';
 import { isHiddenBy } from '../../registry/records/routing/split.ts';
 import { serversService } from '../../registry/records/sync/consul-bridge.ts';
-import { storeOf } from '../cluster-call.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { readShutOutHosts, shutOutText } from '../reads/admission-read.ts';
 import { readJournalIfPossible } from '../reads/journal-read.ts';
@@ -32,7 +32,7 @@ import { findInstance } from '../service/find-instance.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, durationFlag, flag } from '../verb.ts';
-import { type MarkChange, type Marked, markDrained, markNode, readMarks } from './drain-marks.ts';
+import { type MarkChange, type Marked, markDrained, markNode, readMarks, readNodeMark } from './drain-marks.ts';
 import { awaitDrain, type OpenKind, openText, unreportedText } from './drain-wait.ts';
 
 const options = {
@@ -57,16 +57,21 @@ export const serviceDrain = defineVerb({
   name: 'service drain',
   usage: 'NAME ID [flags]',
   summary: 'makes an instance unavailable, and waits until no client gets it',
-  details: `${details}It lasts until --undo or until the instance is deregistered, for at most 30 days.`,
+  details: `${details}It lasts until --undo, also over reboots, unless somebody removes the instance or it is absent for 30 days.`,
   options,
   async run({ args, values, session }) {
     const [service, id, ...more] = args;
     if (!service || !id || more.length > 0) {
       throw usageError('service drain needs two arguments, the name of the service and the id of the instance');
     }
+    const request = { ...values, what: `${service}/${id}`, command: 'rollcall service drain' };
+    const absent = values.undo ? await marksOfAbsent(session, service, id) : [];
+    if (absent.length > 0) {
+      await undo(session, absent, request);
+      return 0;
+    }
     const { instances, slot } = await findInstance(session, service, id);
     const found = instances.find((each) => each.instance.slot === slot);
-    const request = { ...values, what: `${service}/${id}`, command: 'rollcall service drain' };
     if (found === undefined) await (values.undo ? undo : drain)(session, [{ service, slot }], request);
     else if (values.undo) await undoProcess(session, found.instance, request);
     else {
@@ -81,7 +86,7 @@ export const nodeDrain = defineVerb({
   name: 'node drain',
   usage: 'NODE [flags]',
   summary: 'makes all instances on a node unavailable, and waits until no client gets them',
-  details: `${details}It lasts until --undo, also over restarts and for instances that are registered later.`,
+  details: `${details}It lasts until --undo, also over reboots and for instances that are registered later. A host may drain itself.\n--undo leaves the drains of single instances.`,
   options,
   async run({ args, values, session }) {
     const [node, ...more] = args;
@@ -93,33 +98,47 @@ export const nodeDrain = defineVerb({
     if (before.length === 0 && !(await isKnownNode(session, node))) {
       throw new ExitError(exitCodes.error, `node "${node}" has no instances`);
     }
-    const command = `rollcall node drain${values.undo ? ' --undo' : ''}`;
-    const isMarked = await markNodeIfAllowed(session, node, { isDrained: !values.undo, command });
+    const command = 'rollcall node drain';
+    const ofNode = await readNodeMark(session, node);
+    if (values.undo) {
+      await undoNode(session, { node, ofNode, own: before });
+      return 0;
+    }
+    // A drain that is repeated keeps its time.
+    await markNode(session, node, ofNode ?? Buffer.from(formatDrainedMark(session.clock.wallMs())), command);
     // Their own marks are what readers confirm, and all that releases before 0.3 know.
     const own = await instancesThere();
-    const what = `${own.length} ${own.length === 1 ? 'instance' : 'instances'} on ${node}`;
-    const request = { ...values, what, command: 'rollcall node drain', served: servedBy(before) };
-    if (values.undo) await undo(session, await marksOfNode(session, node, own), request);
-    else await drain(session, own, request);
-    if (!isMarked && !values.undo) {
-      session.out.complain(`Warning: ${mayNotMark}, so only the present instances are drained`);
-    }
+    const isOfNode = (mark: DrainMark): boolean => ofNode !== undefined && endsWithNode(mark, ofNode);
+    await drain(session, own, { ...values, what: countText(own, node), command, served: servedBy(before), isOfNode });
     return 0;
   },
 });
 
-const mayNotMark = 'only root on a core node and the role operator may drain a whole node or undo that';
+function countText({ length }: readonly unknown[], node: string): string {
+  return `${length} ${length === 1 ? 'instance' : 'instances'} on ${node}`;
+}
 
-/** The user of a host may only drain its instances. It fails to take back what another user has ordered. */
-async function markNodeIfAllowed(session: Session, node: string, change: MarkChange): Promise<boolean> {
-  try {
-    await markNode(session, node, change);
-    return true;
-  } catch (error) {
-    if (!isDenied((error as Error).cause)) throw error;
-    if (change.isDrained) return false;
-    if ((await nodeDrainRecords.get(storeOf(session), node)) === undefined) return false;
-    throw new ExitError(exitCodes.error, `${node} stays drained: ${mayNotMark}`);
+interface DrainedNode {
+  readonly node: string;
+  /** The value of its mark. */
+  readonly ofNode: Buffer | undefined;
+  readonly own: readonly Instance[];
+}
+
+async function undoNode(session: Session, { node, ofNode, own }: DrainedNode): Promise<void> {
+  const command = 'rollcall node drain --undo';
+  const marks = await marksOfNode(session, node, own);
+  const [ended, left] = [true, false].map((ends) => marks.filter((mark) => endsWithNode(mark, ofNode) === ends));
+  await markNode(session, node, undefined, command);
+  await markDrained(session, ended!, { isDrained: false, command });
+  const staying = own.filter((instance) => left!.some((mark) => covers(mark, instance)));
+  const back = own.filter((instance) => !staying.includes(instance));
+  session.out.write(`no longer drained: ${countText(back, node)}\n`, { isDrained: false, instances: namesOf(ended!) });
+  for (const { id, service } of staying) {
+    const undoing = `rollcall service drain ${shellWord(service)} ${shellWord(id)} --undo`;
+    session.out.complain(
+      printableLine(`Note: ${service}/${id} was drained by itself, and stays so until "${undoing}"`),
+    );
   }
 }
 
@@ -130,13 +149,31 @@ async function isKnownNode(session: Session, node: string): Promise<boolean> {
 }
 
 /** Also those of instances that the node has lost since. They would apply when those return. */
-async function marksOfNode(session: Session, node: string, own: readonly Instance[]): Promise<readonly Marked[]> {
+async function marksOfNode(session: Session, node: string, own: readonly Instance[]): Promise<readonly DrainMark[]> {
   const keys = new Set(own.map(({ service, slot }) => `${service}/${slot}`));
   const isOfHost = ({ isOfImport, process }: DrainMark): boolean =>
     isOfImport && process?.split('/')[0] === node.toLowerCase();
   return (await readMarks(session)).filter(
     (mark) => keys.has(`${mark.service}/${mark.slot}`) || nodeOfSlot(mark.slot) === node || isOfHost(mark),
   );
+}
+
+/** The marks of the instance with this id or slot, unless a registered instance is meant. */
+async function marksOfAbsent(session: Session, service: string, id: string): Promise<readonly DrainMark[]> {
+  const marks = await readMarks(session, service);
+  const named = marks.filter(({ slot }) => slot === id || idOfSlot(slot) === id.replaceAll('/', '-'));
+  if (named.length === 0) return [];
+  const present = await readInstances(session, service);
+  if (present.some((it) => it.slot === id || (it.id === id && it.status === 'draining'))) return [];
+  const processes = new Map(named.map(({ process, slot }) => [process, slot]));
+  if (processes.size > 1) {
+    const choices = [...processes.values()].slice(0, 5).join(' or ');
+    throw new ExitError(
+      exitCodes.error,
+      printableLine(`${processes.size} drained instances have the id "${id}": use ${choices} instead`),
+    );
+  }
+  return marks.filter(({ process, slot }) => processes.has(process) && !present.some((it) => it.slot === slot));
 }
 
 async function readInstances(session: Session, service?: string): Promise<readonly Instance[]> {
@@ -210,7 +247,7 @@ async function undoProcess(session: Session, instance: Instance, request: DrainR
   session.out.complain(`Warning: ${request.what} stays out: ${why}`);
 }
 
-interface DrainRequest {
+interface DrainRequest extends Pick<MarkChange, 'isOfNode'> {
   readonly timeout: number;
   readonly connections?: boolean;
   readonly requestsOnly?: boolean;
@@ -233,11 +270,11 @@ async function undo(session: Session, marks: readonly Marked[], { command, what 
 }
 
 async function drain(session: Session, instances: readonly Marked[], request: DrainRequest): Promise<void> {
-  const { timeout, what, command } = request;
+  const { timeout, what, command, isOfNode } = request;
   if (request.connections && request.requestsOnly) throw usageError('give --connections or --requests-only, not both');
   const allKinds: readonly OpenKind[] = ['requests', 'waiting', 'connections'];
   const kinds = allKinds.slice(0, request.connections ? 3 : request.requestsOnly ? 1 : 2);
-  const revision = await markDrained(session, instances, { isDrained: true, command });
+  const revision = await markDrained(session, instances, { isDrained: true, command, isOfNode });
   await warnOfLastInstances(session, request);
   // They are given all the time that there is, but may as well be idle, so they do not fail the drain.
   const awaited = kinds.at(-1) === 'waiting' ? [...kinds, 'unsure' as const] : kinds;

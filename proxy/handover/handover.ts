@@ -107,9 +107,7 @@ export class Handover {
     const ending = Array.from(this.#ending, (writer) => ({ writers: [writer] }));
     const connecting = [...this.connecting].map((tunnel) => tunnel.depart());
     const joined = Array.from(this.joined, (each) => departureOf(each, this.#clock.monotonicMs()));
-    const departures = [...joined, ...connecting, ...ending, ...others].filter(
-      ({ writers }) => writers.length > 0,
-    );
+    const departures = [...joined, ...connecting, ...ending, ...others].filter(({ writers }) => writers.length > 0);
     const parcels = departures.map((departure) => pack(departure));
     const packed = [...this.#waiting, ...parcels.filter((parcel) => parcel !== undefined)];
     const label: ProcessLabel = { format: parcelFormat, readerKey: this.readerKey };

@@ -6,12 +6,7 @@ import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts'
 import { grouped } from '../../common/runtime/grouped.ts';
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { defaultPrefix } from '../records/declaration.ts';
-import {
-  drainedTtlSeconds,
-  drainRecords,
-  keyOfDrained,
-  nodeDrainRecords,
-} from '../records/drains/drained-instances.ts';
+import { keyOfDrained, nodeDrainRecords } from '../records/drains/drained-instances.ts';
 import type { Instance } from '../records/instances/instance.ts';
 import { parseInstanceValue } from '../records/instances/instance-value.ts';
 import { hasNoResult, problemOf, verdictOf } from '../records/instances/verdict.ts';
@@ -46,8 +41,6 @@ const endedLeasesMax = 1_000;
 
 /** Between the clocks of two keepers. */
 const clockToleranceMs = 2_000;
-/** A mark that ends at this age has expired. It has the time of another machine. */
-const expiredMarkMs = (drainedTtlSeconds - 3_600) * 1000;
 /** The keys of a removed host are deleted within this time. */
 const removalMs = 60_000;
 
@@ -148,7 +141,7 @@ export class ChangeReader {
       const rules = rulesFacts({ key, prefix: this.#prefix }, event, note);
       if (rules !== undefined) marked.push(journalEntry({ ...time, ...rules, revision: kv.modRevision }));
       if (this.#drained.has(key)) this.#drained.set(key, type === EventEventType.PUT);
-      const entry = this.#drainFacts(key, event, note, time) ?? this.#nodeDrainFacts(key, event, note, time);
+      const entry = this.#drainFacts(key, event, note) ?? this.#nodeDrainFacts(key, event, note, time);
       if (entry !== undefined) marked.push(journalEntry({ ...time, ...entry, revision: kv.modRevision }));
     }
     const changed = changesOf(events, this.#prefix).flatMap((change) => {
@@ -265,7 +258,7 @@ export class ChangeReader {
   }
 
   /** The record of the instance does not change, so its status is not known here. */
-  #drainFacts(mark: string, event: Event, note: ChangeNote | undefined, time: ChangeTime): Facts | undefined {
+  #drainFacts(mark: string, event: Event, note: ChangeNote | undefined): Facts | undefined {
     const [key, isDrained] = [keyOfDrained(mark, this.#prefix), event.type === EventEventType.PUT];
     if (key === undefined) return undefined;
     const [place, isPresent] = [parseKey(key, this.#prefix), this.#drained.get(key) || this.#held.has(key)];
@@ -277,7 +270,7 @@ export class ChangeReader {
     const { service, id: slot } = place;
     const identity = { service, slot, name: idOfSlot(slot), node: nodeOfSlot(slot) ?? '' };
     const [before, after] = isDrained ? [servingState, drainedState] : [drainedState, servingState];
-    const reason = drainReason(event, note, time);
+    const reason = drainReason(event, note);
     return { kind: 'instance', event: isDrained ? 'draining' : 'status', ...identity, before, after, ...reason };
   }
 
@@ -286,7 +279,7 @@ export class ChangeReader {
     if (!key.startsWith(below) || (isDrained && event.prevKv !== undefined)) return undefined;
     const node = key.slice(below.length);
     const isRemoved = !isDrained && this.#removal?.node === node && time.atMs - this.#removal.atMs < removalMs;
-    const reason = drainReason(event, note ?? (isRemoved ? this.#removal : undefined), time);
+    const reason = drainReason(event, note ?? (isRemoved ? this.#removal : undefined));
     return { kind: 'drain', event: isDrained ? 'draining' : 'drain-ended', name: node, node, ...reason };
   }
 
@@ -331,10 +324,9 @@ function returnedEntry(entry: JournalEntry, before: RecordedState | undefined): 
   return journalEntry({ ...entry, event: 'released', before, cause });
 }
 
-function drainReason({ prevKv, type }: Event, note: ChangeNote | undefined, { atMs }: ChangeTime) {
+function drainReason({ type }: Event, note: ChangeNote | undefined) {
   if (note !== undefined || type === EventEventType.PUT) return { actor: note?.by ?? '', cause: note?.why ?? '' };
-  const hasExpired = Boolean(prevKv?.lease) && atMs - (drainRecords.parse(prevKv?.value).since ?? 0) >= expiredMarkMs;
-  return { cause: hasExpired ? 'the drain has expired' : 'the mark of the drain was deleted' };
+  return { cause: 'the mark of the drain was deleted' };
 }
 
 /** What the author of the change says is more precise. */

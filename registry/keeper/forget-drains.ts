@@ -1,8 +1,10 @@
-// The keeper's duty of removing the marks of drained processes that were deregistered: one that
-// starts again at the same place must be returned. A mark stays while it covers another instance, and
-// also if it was set after the deregistration, because it is for the next process then.
-// It also ends the lease of a drain with the last of its marks.
+// The keeper's duty of ending the drains of instances that somebody has removed: one that starts again at
+// the same place must be returned. A mark stays if its instance is only absent, while it covers another
+// instance, and if it was set after the removal, because it is for the next process then.
+// It also renews the lease of a mark while its instance is there, and ends it with the last of its marks.
 
+import { renewLeases } from '../../common/client/renew-leases.ts';
+import type { Task } from '../../common/runtime/tasks/task.ts';
 import { isApiError, unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
@@ -19,11 +21,20 @@ import {
   processOfSlot,
 } from '../records/drains/drained-instances.ts';
 import type { Instance } from '../records/instances/instance.ts';
-import { parseInstance, servicePrefix } from '../records/layouts/key-layout.ts';
+import { noteRecords } from '../records/journal/change-note.ts';
+import type { RegistryChange } from '../records/journal/registry-change.ts';
+import { instanceKey, parseInstance, servicePrefix } from '../records/layouts/key-layout.ts';
+import { agentHolder, leaseRecords } from '../records/leases/lease-record.ts';
+import { hourMs } from '../records/lifetimes.ts';
 import { isSyncNode } from '../records/names/node-name.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
 import type { Term } from './election.ts';
-import { eachBelow, keeperCall } from './keeper-calls.ts';
+import { eachBelow, keeperCall, keeperTask, type TermContext } from './keeper-calls.ts';
+
+/** The first renewal is early, so that short terms renew too, but leaves the start of a term to urgent work. */
+const renewal = { firstMs: 60_000, everyMs: hourMs, timeoutMs: 5_000 } as const;
+/** An agent revokes its lease just after it has deleted the record. */
+const endingLeasesMax = 10_000;
 
 export class ForgetDrains implements Duty {
   readonly name = 'remove the marks of drained instances';
@@ -32,10 +43,19 @@ export class ForgetDrains implements Duty {
   readonly #prefix: string;
   /** All marks, by their keys; undefined until they have been read. */
   #marks: Map<string, DrainMark> | undefined;
+  /** The leases that agents have given up. */
+  readonly #endingLeases = new Set<bigint>();
+  readonly #renewing: Task;
 
-  constructor({ service, prefix }: { readonly service: Service; readonly prefix: string }) {
-    this.#service = service;
-    this.#prefix = prefix;
+  constructor(context: TermContext) {
+    this.#service = context.service;
+    this.#prefix = context.prefix;
+    this.#renewing = keeperTask(context, 'renew the marks of drained instances', () => this.#renew(context));
+    this.#renewing.want(renewal.firstMs);
+  }
+
+  close(): void {
+    void this.#renewing.stop();
   }
 
   async handle({ changes, events, followsGap }: ChangeBatch, term: Term): Promise<void> {
@@ -46,6 +66,7 @@ export class ForgetDrains implements Duty {
       if (type === m.EventEventType.PUT) this.#note(marks, kv!);
       else marks.delete(kv!.key.toString());
     }
+    this.#noteEndingLeases(events);
     await this.#endLeases(events);
     const byProcess = new Map<string, DrainMark[]>();
     for (const mark of changes.length === 0 ? [] : marks.values()) {
@@ -53,11 +74,13 @@ export class ForgetDrains implements Duty {
     }
     /** The revision of the last deregistration, by the key of the mark. */
     const over = new Map<string, number>();
-    for (const { before, cause, revision, subject } of marks.size === 0 ? [] : changes) {
-      if (cause !== 'deregistered' || subject.kind !== 'instance') continue;
+    for (const { before, revision, subject } of marks.size === 0 ? [] : this.#removals(changes, events)) {
+      if (subject.kind !== 'instance') continue;
       const own = marks.get(drainedKey(subject.service, subject.id, this.#prefix));
       const gone = this.#parse(before);
-      const others = gone === undefined ? [] : (byProcess.get(processOf(gone)) ?? []).filter((it) => covers(it, gone));
+      // Also the marks of its former keys, which it would inherit when it returns.
+      const isOver = (it: DrainMark): boolean => covers(it, gone!) || (own !== undefined && it.service === own.service);
+      const others = gone === undefined ? [] : (byProcess.get(processOf(gone)) ?? []).filter(isOver);
       for (const mark of new Set(own === undefined ? others : [own, ...others])) {
         if (!(await this.#isInUse(mark, revision)))
           over.set(drainedKey(mark.service, mark.slot, this.#prefix), revision);
@@ -66,6 +89,45 @@ export class ForgetDrains implements Duty {
     for (const part of callsOf(over)) {
       await term.write(part.map(([key, revision]) => onlyIf([isOlder(key, revision)], remove(key))));
     }
+  }
+
+  /** The deregistrations, without those of an agent that stops and those whose note says that the drain goes on. */
+  #removals(changes: readonly RegistryChange[], events: readonly m.Event[]): readonly RegistryChange[] {
+    const notes = noteRecords.under(this.#prefix).prefix;
+    const deregistered = changes.filter(({ cause }) => cause === 'deregistered');
+    const absences = new Set([
+      // The last keeper may have seen the record of the lease go, but an agent that stops also takes its node with it.
+      ...deregistered.flatMap(({ before, revision, subject }) =>
+        subject.kind === 'node' && before?.lease !== 0n ? revision : [],
+      ),
+      ...events.flatMap(({ kv }) =>
+        kv!.key.toString().startsWith(notes) && noteRecords.parse(kv!.value)?.keepsDrain ? kv!.modRevision : [],
+      ),
+    ]);
+    return deregistered.filter(
+      ({ before, revision }) => !absences.has(revision) && !this.#endingLeases.has(before!.lease),
+    );
+  }
+
+  #noteEndingLeases(events: readonly m.Event[]): void {
+    const below = leaseRecords.under(this.#prefix).prefix;
+    for (const { kv, prevKv, type } of events) {
+      if (!kv!.key.toString().startsWith(below)) continue;
+      if (type === m.EventEventType.PUT) this.#endingLeases.delete(kv!.lease);
+      else if (prevKv && leaseRecords.parse(prevKv.value)?.holder === agentHolder) this.#endingLeases.add(prevKv.lease);
+      if (this.#endingLeases.size > endingLeasesMax) this.#endingLeases.delete(this.#endingLeases.keys().next().value!);
+    }
+  }
+
+  async #renew({ clock }: TermContext): Promise<number> {
+    const marks = [...(await this.#read()).values()].filter(({ lease }) => lease !== 0n);
+    const leases = new Set<bigint>();
+    for (const mark of marks) {
+      if (!leases.has(mark.lease) && (await this.#isInUse(mark, 0))) leases.add(mark.lease);
+    }
+    if (leases.size > 0 && !(await renewLeases(this.#service, [...leases], { clock, timeoutMs: renewal.timeoutMs })))
+      throw new Error('the cluster has not renewed their leases');
+    return renewal.everyMs;
   }
 
   async #endLeases(events: readonly m.Event[]): Promise<void> {
@@ -86,10 +148,12 @@ export class ForgetDrains implements Duty {
   /** Whether the mark covers an instance at this revision, or now if that is compacted. */
   async #isInUse(mark: DrainMark, revision: number): Promise<boolean> {
     const node = mark.process?.split('/')[0];
-    if (node === undefined || isSyncNode(node)) return false;
     const below = servicePrefix(mark.service, this.#prefix);
     const keys: string[] = [];
     try {
+      const key = Buffer.from(instanceKey(mark.service, mark.slot, this.#prefix));
+      const own = await this.#service.range(m.RangeRequest.create({ key, revision, countOnly: true }), keeperCall());
+      if (own.count > 0 || node === undefined || isSyncNode(node)) return own.count > 0;
       await eachBelow(this.#service, { below, revision, keysOnly: true }, ({ key }) => {
         if (processOfSlot(key.toString().slice(below.length))?.startsWith(`${node}/`)) keys.push(key.toString());
       });

@@ -3,11 +3,11 @@
 // which keys go under it.
 
 import { createLeaseKeeper, type LeaseKeeper } from '../../common/client/lease-keeper.ts';
+import { renewLeases } from '../../common/client/renew-leases.ts';
 import { atMost, withDeadline } from '../../common/runtime/at-most.ts';
 import { sayGoodbye } from '../records/leases/lease-record.ts';
 import { heldLeases } from './held-leases.ts';
 import type { RegistrarOptions } from './registrar-options.ts';
-import { renewLeases } from './renew-leases.ts';
 import { noLeaseJournal, RetiredLeases } from './retired-leases.ts';
 
 const unregisteredPatienceMs = 500;

@@ -16,10 +16,19 @@ import { isReaderRecord } from '../records/reports/reader-record.ts';
 import { auditKeys, seemsIntact } from './audit.ts';
 import { withAdvice } from './denied-key.ts';
 import type { DesiredRecord, DesiredRecords } from './desired-record.ts';
+import { InstanceDrains, type InstanceDrainsOptions } from './instance-drains.ts';
 import type { NameClaim } from './name-claim.ts';
 import type { LeaseHolder } from './own-lease-record.ts';
 import type { Publication, Publications } from './reconcile.ts';
-import { deleteOwned, keysOfLease, type PutOutcome, type RecordPut, readKeys, recordPutter } from './record-calls.ts';
+import {
+  deleteOwned,
+  keysOfLease,
+  type PutOutcome,
+  type RecordPut,
+  type RecordPutter,
+  readKeys,
+  recordPutter,
+} from './record-calls.ts';
 import type { RetiredLeases } from './retired-leases.ts';
 import { SharedRecords, type SharedRecordsOptions } from './shared-records.ts';
 import { putSuccessor } from './successor-put.ts';
@@ -33,7 +42,9 @@ const doubtfulMax = 100;
 /** Differs from every record, so a key that is wanted is put again. */
 const unknownValue = { value: '', essence: '', modRevision: 0 } as const;
 
-export interface PublishedKeysOptions extends SharedRecordsOptions {
+export interface PublishedKeysOptions
+  extends SharedRecordsOptions,
+    Pick<InstanceDrainsOptions, 'isCopy' | 'isShuttingDown'> {
   readonly log: Logger;
   readonly holder?: LeaseHolder;
   readonly claim?: NameClaim;
@@ -68,7 +79,8 @@ export class PublishedKeys {
   /** Keys with a put that has failed. A frozen member may apply it at any later time. */
   readonly #doubtful = new Set<string>();
   readonly #shared: SharedRecords;
-  readonly #putRecord: (put: RecordPut) => Promise<PutOutcome>;
+  readonly #drains: InstanceDrains;
+  readonly #putter: RecordPutter;
 
   constructor(options: PublishedKeysOptions) {
     this.#options = options;
@@ -76,7 +88,8 @@ export class PublishedKeys {
     for (const [key, known] of this.#known) {
       if (known.kind === 'held') this.#place(known.subject, key, true);
     }
-    this.#putRecord = recordPutter(options.service, options.clock);
+    this.#putter = recordPutter(options.service, options.clock);
+    this.#drains = new InstanceDrains(options);
     this.#shared = new SharedRecords(options);
   }
 
@@ -176,21 +189,38 @@ export class PublishedKeys {
   async #put({ key, record, leaseId }: Put): Promise<PutOutcome> {
     const { clock, counters, retired, service } = this.#options;
     const putAtMs = clock.monotonicMs();
+    const known = this.#known.get(key);
+    const isFirst = known?.kind !== 'held' || known.modRevision === 0;
     // Remember the key before the call: a put that times out may still take effect, and must then
     // be found and removed.
     this.#known.set(key, { kind: 'held', ...record, ...unknownValue, leaseId, putAtMs });
     const plain = { key, value: record.value, leaseId };
-    const formerKey = this.#keysOfSubject.get(record.subject)?.at(-1) ?? key;
-    const moved = formerKey === key ? undefined : await this.#write(putSuccessor(service, plain, formerKey));
+    const formerKey = this.#keysOfSubject.get(record.subject)?.at(-1);
+    let moved: PutOutcome | undefined;
+    if (formerKey === undefined && isFirst) moved = await this.#write(this.#putFirst(plain, record));
+    else if (formerKey !== undefined && formerKey !== key)
+      moved = await this.#write(putSuccessor(service, plain, formerKey));
     const outcome = record.isShared
       ? await this.#write(this.#shared.put(key, record, leaseId))
-      : { record, ...(moved ?? (await this.#write(this.#putRecord(plain)))) };
+      : { record, ...(moved ?? (await this.#write(this.#putter.put(plain)))) };
     this.#place(record.subject, key, true);
     counters.puts++;
     const { clusterId, modRevision } = outcome;
     this.#known.set(key, { kind: 'held', ...outcome.record, leaseId, modRevision, putAtMs });
     retired.clusterIs(clusterId);
     return outcome;
+  }
+
+  /** The instance may have been drained under another key. Undefined if the record is still to be put. */
+  async #putFirst(put: RecordPut, { isShared }: DesiredRecord): Promise<PutOutcome | undefined> {
+    const marks = this.#drains.marksToInherit(put.key);
+    if (marks === undefined) return undefined;
+    const undrained = isShared ? undefined : await this.#putter.putUnless(put, marks);
+    if (undrained !== undefined) return undrained;
+    const drainedKey = await this.#drains.drainedKeyOf(put.key, marks);
+    // A shared record that exists already must be read before it is written.
+    if (drainedKey === undefined || (isShared && drainedKey === put.key)) return undefined;
+    return putSuccessor(this.#options.service, put, drainedKey);
   }
 
   #place(subject: string | undefined, key: string, isThere: boolean): void {
@@ -222,7 +252,9 @@ export class PublishedKeys {
 
   async delete(key: string, leaseId: bigint): Promise<void> {
     const { counters, log, service, written } = this.#options;
-    const revision = await this.#write(deleteOwned(service, key, { leaseId, note: this.#noteFor(key) }));
+    const keepsDrain = this.#reasons.get(key)?.keepsDrain ?? (await this.#drains.outlastsRemoval(key));
+    const revision = await this.#write(deleteOwned(service, key, { leaseId, note: this.#noteFor(key, keepsDrain) }));
+    this.#drains.deleted(key, { keepsDrain });
     written.at(revision, key);
     this.#reasons.delete(key);
     counters.deletes++;
@@ -232,11 +264,22 @@ export class PublishedKeys {
     log.info('deregistered', { key });
   }
 
-  #noteFor(key: string): RequestOp | undefined {
+  /** Before a lease is revoked: deletes the instances whose drains would otherwise end with it, although they must go on. */
+  async keepDrains(leaseId: bigint): Promise<void> {
+    for (const key of [...this.#known.keys()])
+      if (await this.#drains.outlastsRemoval(key)) await this.delete(key, leaseId);
+  }
+
+  #noteFor(key: string, keepsDrain: boolean): RequestOp | undefined {
     const { holder } = this.#options;
     if (holder === undefined) return undefined;
     const by = holderText({ node: holder.node, holder: holder.name });
-    return noteOperation(holder.node, this.#reasons.get(key) ?? { by, why: 'no longer defined there' });
+    return noteOperation(holder.node, {
+      by,
+      why: keepsDrain ? 'its machine is shutting down' : 'no longer defined there',
+      ...this.#reasons.get(key),
+      keepsDrain,
+    });
   }
 
   /**

@@ -4,6 +4,7 @@
 import { Gatherer } from '../../common/client/gatherer.ts';
 import { orderedWriter } from '../../common/client/ordered-writes.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import type { KeyRange } from '../../common/client/prefix-range.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { unless } from '../../common/wire/api/errors.ts';
@@ -39,18 +40,38 @@ export interface RecordPut {
   readonly leaseId: bigint;
 }
 
+export interface RecordPutter {
+  put(put: RecordPut): Promise<PutOutcome>;
+  /** Undefined, without a put, if there is a key in this range. */
+  putUnless(put: RecordPut, range: KeyRange): Promise<PutOutcome | undefined>;
+}
+
 /** The puts of one turn share a transaction. One that was given up cannot overwrite a later one. */
-export function recordPutter(service: Service, clock: Clock): (put: RecordPut) => Promise<PutOutcome> {
+export function recordPutter(service: Service, clock: Clock): RecordPutter {
   const write = orderedWriter(service, () => outgoingCall({ timeoutMs: callTimeoutMs }));
-  const all = async (requests: readonly PutRequest[]): Promise<PutOutcome[]> => {
-    const { header, responses } = await write(requests.map(putWith));
-    return responses.map(({ responsePut }) => outcomeOf({ header, prevKv: responsePut?.prevKv }));
+  type Put = { readonly request: PutRequest; readonly range: KeyRange | undefined };
+  type Result = { readonly outcome?: PutOutcome };
+  // The conditions are not nested, because older etcds check no permission within a nested transaction.
+  const all = async (puts: readonly Put[]): Promise<Result[]> => {
+    const conditional = puts.filter(({ range }) => range !== undefined);
+    const { header, responses, succeeded } = await write(
+      puts.map(({ request }) => putWith(request)),
+      conditional.map(({ range }) => range!),
+    );
+    if (succeeded)
+      return responses.map(({ responsePut }) => ({ outcome: outcomeOf({ header, prevKv: responsePut?.prevKv }) }));
+    const barred = new Set(conditional.filter((_, at) => responses[at]!.responseRange!.count > 0));
+    const rest = puts.filter((put) => !barred.has(put));
+    const results = rest.length === 0 ? [] : await all(rest);
+    return puts.map((put) => results[rest.indexOf(put)] ?? {});
   };
-  const gatherer = new Gatherer<PutRequest, PutOutcome>({ clock, all, one: async (put) => (await all([put]))[0]! });
-  return (put) => {
+  const gatherer = new Gatherer<Put, Result>({ clock, all, one: async (put) => (await all([put]))[0]! });
+  const send = async (put: RecordPut, range?: KeyRange): Promise<PutOutcome | undefined> => {
     const request = requestOf(put);
-    return gatherer.send(request, request.key.length + request.value.length);
+    const bytes = request.key.length + request.value.length;
+    return (await gatherer.send({ request, range }, bytes, range === undefined ? 1 : 2)).outcome;
   };
+  return { put: async (put) => (await send(put))!, putUnless: send };
 }
 
 function requestOf({ key, value, leaseId }: RecordPut): PutRequest {

@@ -4,6 +4,7 @@ import type { Pace } from '../../common/client/pace.ts';
 import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { CallOrder } from './call-order.ts';
+import type { InstanceDrainsOptions } from './instance-drains.ts';
 import type { NameClaim } from './name-claim.ts';
 import type { LeaseHolder } from './own-lease-record.ts';
 import type { Publication } from './reconcile.ts';
@@ -17,7 +18,7 @@ export interface Inheritance {
   readonly publications: Map<string, Publication>;
 }
 
-export interface RegistrarOptions extends TaskEnvironment {
+export interface RegistrarOptions extends TaskEnvironment, Pick<InstanceDrainsOptions, 'isCopy' | 'isShuttingDown'> {
   readonly service: Service;
   readonly leaseTtlSeconds: number;
   /** That of the process, which closes it; default: one of its own. */

@@ -11,6 +11,7 @@ import { atMost } from '../../common/runtime/at-most.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { Task } from '../../common/runtime/tasks/task.ts';
 import type { ChangeNote } from '../records/journal/change-note.ts';
+import { agentHolder } from '../records/leases/lease-record.ts';
 import { Audits } from './audits.ts';
 import { allAtOnce } from './call-order.ts';
 import { deniedKeyText } from './denied-key.ts';
@@ -195,7 +196,16 @@ export class Registrar {
    */
   async stop(timeoutMs: number): Promise<void> {
     if (this.#task.isStopped) return;
+    const { clock, holder, isShuttingDown } = this.#options;
+    const leaseId = this.#lease.id;
     this.#halt();
+    // The end of an agent's lease ends no drain anyway. After a failure, the revocation reports the cause.
+    if (isShuttingDown !== undefined && leaseId !== undefined && holder?.name !== agentHolder)
+      await atMost(
+        clock,
+        timeoutMs / 2,
+        this.#published.keepDrains(leaseId).catch(() => {}),
+      );
     await this.#lease.revoke(timeoutMs);
   }
 

@@ -7,13 +7,13 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { copyOfKeyValue } from '../../common/client/watch/event-copy.ts';
-import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isOlder, isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
 import { covers, drainedKey, drainedPrefix, parseMark, withMarkHint } from '../records/drains/drained-instances.ts';
 import { noteOperation, withOptionalNote } from '../records/journal/change-note.ts';
 import { parseInstance, parseKey } from '../records/layouts/key-layout.ts';
+import { leaseLike } from './mark-calls.ts';
 import { type PutOutcome, putIf, type RecordPut } from './record-calls.ts';
 
 const attemptsMax = 5;
@@ -46,7 +46,7 @@ export async function putSuccessor(
       },
     );
     if (found !== undefined && found.modRevision !== carried) {
-      const success = [put(ownKey, found.value, await leaseLike(service, found.lease))];
+      const success = [put(ownKey, found.value, await leaseLike(service, found))];
       const compare = [isUnchanged(found.key, found.modRevision)];
       const why = `its drain was carried over from ${former.service}/${former.slot}`;
       const note = noteOperation(instance.node, { by: `agent on ${instance.node}`, why });
@@ -63,11 +63,4 @@ export async function putSuccessor(
     const unchanged = [marks, record.key].map((keys) => isOlder(keys, revision + 1));
     return putIf(service, { ...record, value }, ...unchanged);
   });
-}
-
-/** A user may not share the lease of a mark that it may not write. */
-async function leaseLike(service: Service, id: bigint): Promise<bigint> {
-  if (id === 0n) return id;
-  const { ttl } = await service.leaseTimeToLive(m.LeaseTimeToLiveRequest.create({ id }), call());
-  return (await grantDiscoveryLease(service, m.LeaseGrantRequest.create({ ttl: Math.max(1, ttl) }), call())).id;
 }

@@ -18,6 +18,7 @@ import { joinPeer } from '../service/fleet-calls.ts';
 import type { CoreParts } from './core-admission.ts';
 import { Entrance, type EntranceParts } from './entrance.ts';
 import type { HostConnections } from './host-connections.ts';
+import { updateRoles } from './host-role.ts';
 import { JoinView } from './join-view.ts';
 import { linkRounds, linksEveryMs } from './links.ts';
 import { RoleSweeps } from './role-sweeps.ts';
@@ -67,6 +68,13 @@ export function openCoreDuties(options: CoreDutiesOptions): CoreDuties {
   const sweeps: RoleSweeps = new RoleSweeps(parts);
   const upkeep = new Upkeep(parts);
   let hostKeys: Mirror | undefined;
+  /** The hosts that had joined when this node started, perhaps under an older release. */
+  let outdated: Set<string> | undefined;
+  const roles = new Task(options, {
+    name: 'update the roles of hosts',
+    isPatient: true,
+    run: () => updateRoles(parts, outdated!),
+  });
   const onRecords = (keys: readonly string[] | undefined): void => {
     if (
       keys?.some(
@@ -86,6 +94,10 @@ export function openCoreDuties(options: CoreDutiesOptions): CoreDuties {
     }
     const hasMore = await upkeep.pass();
     if (upkeep.isSettled && !links.isStopped) options.onSettled();
+    if (upkeep.isSettled && outdated === undefined) {
+      outdated = new Set(view.records.hosts.keys());
+      if (outdated.size > 0) roles.want();
+    }
     return hasMore ? hurriedMs : Math.max(upkeepEveryMs, view.records.hosts.size * upkeepPerHostMs);
   };
   const renewLinks = linkRounds(parts);
@@ -110,6 +122,7 @@ export function openCoreDuties(options: CoreDutiesOptions): CoreDuties {
   });
   const loops = [
     links,
+    roles,
     connections.handMade.startNoting(parts),
     repeat('renew the certificates of this node', () => identity.renewIfDue(), options),
     repeat('get the CA from another core node', () => upkeep.fetchKeys(), options, questionPauses),
@@ -122,6 +135,7 @@ export function openCoreDuties(options: CoreDutiesOptions): CoreDuties {
     store,
     close() {
       for (const loop of loops) void loop.stop();
+      outdated?.clear();
       sweeps.close();
       view.close();
       hostKeys?.close();

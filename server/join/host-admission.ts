@@ -24,6 +24,7 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
+import { copyDrains } from '../../registry/publish/mark-calls.ts';
 import {
   claimRecords,
   type HostRecord,
@@ -77,10 +78,10 @@ export async function answerHost(
       isStranger && records.tokens.has(idOf(secret) ?? '') && ownsByHand(parts, request),
     ]);
     const terms = { signer: identity.signer.digest, clusterId: clusterIdOf(parts), nowMs: clock.wallMs() };
-    return [
-      records,
-      admitHost({ request, records, live, agents, role, hasUser: roles !== undefined, ownsByHand: ownsName, ...terms }),
-    ];
+    const facts = { request, records, live, agents, role, hasUser: roles !== undefined, ownsByHand: ownsName };
+    const step = admitHost({ ...facts, ...terms });
+    if ('drainsFrom' in step) await copyDrains(store.service, { from: step.drainsFrom, to: node });
+    return [records, step];
   });
   return certified(parts, node, host, publicKey);
 }

@@ -57,6 +57,20 @@ export async function settleRole(parts: RoleParts, node: string, host: HostRecor
   await grant(parts, { node, host }, due, existing);
 }
 
+/**
+ * Gives the roles of these hosts what a newer release has added, without a request of theirs. It takes each
+ * name out of `nodes` when that is done, so a call after a failure goes on there.
+ */
+export async function updateRoles(parts: RoleParts, nodes: Set<string>): Promise<void> {
+  for (const node of nodes) {
+    const host = (await parts.store.read([hostRecords.key(node)])).hosts.get(node);
+    // The leader settles a role whose token has changed.
+    if (host !== undefined && host.formerRights === undefined)
+      await grant(parts, { node, host }, dueAccess(node, host, [], parts.foreignPrefixes));
+    nodes.delete(node);
+  }
+}
+
 export async function grantServices(
   parts: RoleParts,
   { guarded, key, node, services }: Received<PermissionsRequest>,

@@ -8,7 +8,7 @@ import { startRollcall } from '../harness/rollcall.ts';
 import { withEtcd } from '../harness/tools.ts';
 import { DnsAnswers } from '../outage/dns-answers.ts';
 import { ask, httpInstance } from '../proxy/http/port.ts';
-import { openClient } from '../proxy/routes/routed.ts';
+import { openClient, startServer } from '../proxy/routes/routed.ts';
 import { RunningVerb, runToEnd, type VerbResult } from './verb-run.ts';
 
 withEtcd('a drain returns when DNS has dropped the instance, or names the responder that has not', async (t) => {
@@ -42,7 +42,23 @@ withEtcd('a drain returns when DNS has dropped the instance, or names the respon
   );
   await eventually('both are drained', async () => (await answers.ports('web')).length === 0);
 
-  t.is((await verb('node drain host-a --undo')).stdout, 'no longer drained: 2 instances on host-a\n');
+  await verb('service drain web web-2 --undo');
+  for (const _ of [1, 2]) t.is((await verb('node drain host-a')).exitCode, 0);
+  t.like(await verb('node drain host-a --undo'), {
+    stdout: 'no longer drained: 1 instance on host-a\n',
+    stderr: 'Note: web/web-1 was drained by itself, and stays so until "rollcall service drain web web-1 --undo"\n',
+  });
+  await eventually('one is back', async () => `${await answers.ports('web')}` === '2');
+
+  // As release 0.7.0 has left them: the drain of an instance, and later that of its node.
+  for (const [key, since] of [
+    ['drained/web/web-1', 1],
+    ['drained-nodes/host-a', 2],
+    ['drained/web/web-2', 3],
+  ])
+    await verb(`put /rollcall/registry/${key} {"since":${since}}`);
+  t.is((await verb('node drain host-a --undo')).stdout, 'no longer drained: 1 instance on host-a\n');
+  await verb('service drain web web-1 --undo');
   await eventually('both are back', async () => (await answers.ports('web')).length === 2);
   await verb('service drain web web-2');
   await etcdctl(etcd.endpoint, 'del', '/rollcall/services/web/web-2');
@@ -91,38 +107,63 @@ withEtcd('a drain waits for the requests that a proxy has at the instance, and n
 });
 
 withEtcd(
-  'a user that may only drain instances says so, and does not claim to have ended the drain of a node',
+  'a drain fails while a client keeps sending short requests on a connection, and succeeds when it rests',
   async (t) => {
     const etcd = await Etcd.start(t);
-    const value = JSON.stringify({ address: '10.0.0.1', port: 1, node: 'host-a' });
-    for (const line of [
-      `put /rollcall/services/web/web-1 ${value}`,
-      'user add root:r',
-      'user grant-role root root',
-      'user add host:h',
-      'role add host',
-      'role grant-permission host read --prefix /rollcall/',
-      'role grant-permission host readwrite --prefix /rollcall/registry/drained/',
-      'user grant-role host host',
-      'auth enable',
-    ]) {
-      await etcdctl(etcd.endpoint, ...line.split(' '));
-    }
-    const as = (user: string, command: string): Promise<VerbResult> =>
-      runToEnd(['--endpoints', etcd.endpoint, '--user', user, ...command.split(' ')]);
-    t.regex((await as('host:h', 'node drain host-a')).stderr, /so only the present instances are drained\n$/);
-    t.like(await as('host:h', 'node drain host-a --undo'), { exitCode: 0, stderr: '' });
-    const [root, note] = ['--user=root:r', '/rollcall/registry/notes/host-a'];
-    await etcdctl(etcd.endpoint, root, 'put', '/rollcall/services/web/host-a~web-2~1', value);
-    await etcdctl(etcd.endpoint, root, 'role', 'grant-permission', 'host', 'readwrite', note);
-    await as('host:h', 'service drain web host-a~web-2~1');
-    t.regex((await as('root:r', `get ${note}`)).stdout, /"by":"\S+ \(as host\) on \S+","why":"rollcall service drain"/);
-    t.is((await as('root:r', 'node drain host-a')).exitCode, 0);
-    const refused = await as('host:h', 'node drain host-a --undo');
-    t.like(refused, { exitCode: 1, stdout: '' });
-    t.regex(
-      refused.stderr,
-      /^Error: host-a stays drained: only root on a core node and the role operator may drain a whole node /,
-    );
+    const verb = (command: string): Promise<VerbResult> =>
+      runToEnd(['--endpoints', etcd.endpoint, ...command.split(' ')]);
+    const port = await startServer(t, (socket) => socket.pipe(socket));
+    await verb(`put /rollcall/services/web/a ${JSON.stringify({ address: '127.0.0.1', port, node: 'host-a' })}`);
+    const [own, route] = await freePorts(2);
+    await startRollcall(t, [
+      'proxy',
+      `--endpoints=${etcd.endpoint}`,
+      `--listen-addr=127.0.0.1:${own}`,
+      `--route=${route}=web`,
+    ]);
+    await eventually('the proxy is known', async () => (await verb('get --prefix /rollcall/answering/')).stdout !== '');
+    const client = await eventually('the route', () => openClient(t, route!).catch(() => false as const));
+    let answers = 0;
+    client.on('data', () => answers++).resume();
+    const asking = setInterval(() => client.write('?'), 100);
+    t.teardown(() => clearInterval(asking));
+    await eventually('some answers', () => answers > 2);
+
+    const failed = await verb('node drain host-a --timeout 2s');
+    t.like(failed, { exitCode: 1, stdout: '' });
+    t.regex(failed.stderr, /^Error: still in progress: 1 busy connection at web\/a through proxy on .* keeps sending/m);
+    clearInterval(asking);
+    t.regex((await verb('node drain host-a')).stdout, /^drained 1 instance .*\nstill open: 1 connection at/);
   },
 );
+
+withEtcd('a user that may only drain instances cannot drain a node or undo that', async (t) => {
+  const etcd = await Etcd.start(t);
+  const value = JSON.stringify({ address: '10.0.0.1', port: 1, node: 'host-a' });
+  for (const line of [
+    `put /rollcall/services/web/web-1 ${value}`,
+    'user add root:r',
+    'user grant-role root root',
+    'user add host:h',
+    'role add host',
+    'role grant-permission host read --prefix /rollcall/',
+    'role grant-permission host readwrite --prefix /rollcall/registry/drained/',
+    'user grant-role host host',
+    'auth enable',
+  ]) {
+    await etcdctl(etcd.endpoint, ...line.split(' '));
+  }
+  const as = (user: string, command: string): Promise<VerbResult> =>
+    runToEnd(['--endpoints', etcd.endpoint, '--user', user, ...command.split(' ')]);
+  t.like(await as('host:h', 'node drain host-a'), { exitCode: 1, stdout: '' });
+  t.is((await as('host:h', 'get --prefix /rollcall/registry/drained')).stdout, '');
+  const [root, note] = ['--user=root:r', '/rollcall/registry/notes/host-a'];
+  await etcdctl(etcd.endpoint, root, 'put', '/rollcall/services/web/host-a~web-2~1', value);
+  await etcdctl(etcd.endpoint, root, 'role', 'grant-permission', 'host', 'readwrite', note);
+  await as('host:h', 'service drain web host-a~web-2~1');
+  t.regex((await as('root:r', `get ${note}`)).stdout, /"by":"\S+ \(as host\) on \S+","why":"rollcall service drain"/);
+  t.is((await as('root:r', 'node drain host-a')).exitCode, 0);
+  const refused = await as('host:h', 'node drain host-a --undo');
+  t.like(refused, { exitCode: 1, stdout: '' });
+  t.regex(refused.stderr, /permission denied; "rollcall access grant USER operator" allows this/);
+});

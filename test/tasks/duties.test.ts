@@ -23,6 +23,7 @@ const faults = {
 const notWritten = [
   '/rollcall/registry/notes/',
   '/rollcall/registry/drained/',
+  '/rollcall/registry/drained-nodes/',
   '/rollcall/usage/looks/',
   '/rollcall/usage/retired/',
   '/rollcall/registry/format',

@@ -192,7 +192,7 @@ withChromium('an operator finds a host by its label, sees its facts, and drains 
   // The command adds a mark for each instance. The made-up hosts never confirm it.
   await commands(t, url).refused('node drain new-1 --timeout=0s', /not confirmed/);
   await page.getByRole('button', { name: 'Undo the drain…' }).click();
-  await page.getByRole('button', { name: 'Put all its instances back' }).click();
+  await page.getByRole('button', { name: 'Put the node back' }).click();
   await eventually('the end of the drain', async () => (await host.ports('late.service')) === '80');
 
   await page.setViewportSize({ width: 400, height: 800 });

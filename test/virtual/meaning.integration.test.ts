@@ -345,10 +345,7 @@ test('a drain waits for a client that waits, whatever its protocol, and not for 
   await startProgram(machine, stay);
   await server.waitFor('asked');
   const drain = (...flags: string[]) => world.rollcall('service', 'drain', 'slow', 'a', ...flags);
-  t.regex(
-    (await drain('--requests-only', '--timeout=1m')).stdout,
-    /^still open: 1 busy connection/m,
-  );
+  t.regex((await drain('--requests-only', '--timeout=1m')).stdout, /^still open: 1 busy connection/m);
   t.like(await drain('--timeout=0s'), { code: 1 });
   server.kill('SIGUSR2');
   t.like(await drain('--connections', '--timeout=1m'), { code: 0 });

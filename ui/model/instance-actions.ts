@@ -103,6 +103,6 @@ function removal(service: string, { id, slot }: Subject): InstanceAction {
 export function nodeAction(node: string, isDrained: boolean): InstanceAction {
   const path = `data/node/${isDrained ? 'resume' : 'drain'}?${new URLSearchParams({ node })}`;
   return isDrained
-    ? { name: 'Undo the drain', confirm: 'Put all its instances back', method: 'POST', path, isUndo: true }
+    ? { name: 'Undo the drain', confirm: 'Put the node back', method: 'POST', path, isUndo: true }
     : { name: 'Drain', confirm: `Drain all instances on ${node}`, method: 'POST', path };
 }

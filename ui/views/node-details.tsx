@@ -24,11 +24,12 @@ export function NodeDetails() {
     Release: releases.get(item),
     Labels: node?.labels?.join(' '),
   };
-  // The cluster lets no host's own credentials drain a whole node.
-  const isSecuredHost = hello.value?.role === 'agent' && Boolean(hello.value.access?.cert ?? hello.value.access?.user);
+  // The credentials of a host may drain only that host.
+  const isOtherHost = hello.value?.role === 'agent' && hello.value.name !== item;
+  const needsOperator = isOtherHost && Boolean(hello.value?.access?.cert ?? hello.value?.access?.user);
   const cacert = hello.value?.access?.cacert;
   const access = { ...(cacert === undefined ? {} : { cacert }), user: 'USER' };
-  const drainFlags = isSecuredHost ? clusterFlags({ ...hello.value, access }, location.origin) : flags.value;
+  const drainFlags = needsOperator ? clusterFlags({ ...hello.value, access }, location.origin) : flags.value;
   const isKnown = past.value !== undefined || nodes.value.has(item);
   const instances = nodeInstances(shownServices.value, item);
   return (
@@ -82,7 +83,7 @@ export function NodeDetails() {
       {past.value !== undefined || (node === undefined && instances.length === 0) ? null : (
         <>
           <h3>{node?.isDrained ? 'It is drained' : 'Drain it, for example to restart the host'}</h3>
-          {mayDrain && node && !isSecuredHost ? (
+          {mayDrain && node && !needsOperator ? (
             <ConfirmedActions key={item} actions={[nodeAction(item, node.isDrained === true)]} />
           ) : null}
           {node?.isDrained ? null : <p class="note">This command also waits until no client gets its instances:</p>}

@@ -203,6 +203,8 @@ export const removalRecords = declareRecord({
     services: field.optionalList(v.string()),
     /** The leader has deleted them a second time, in case a write of the host was still under way. */
     isFinal: field.optionalFlag,
+    /** The host has taken its drains to a new name, so those of this name go last. */
+    hasMovedDrains: field.optionalFlag,
   }),
   unreadable: 'absent',
 });

@@ -53,6 +53,11 @@ export class DrainMarks {
     return this.#nodes.has(name);
   }
 
+  /** The value of the mark of a node. */
+  ofNode(name: string): Buffer | undefined {
+    return this.#nodes.get(name)?.value;
+  }
+
   /** The marks of instances. */
   all(): Iterable<DrainMark> {
     return this.#instances.values();

@@ -23,17 +23,19 @@ const drainSchema = v.object({
   spreadMs: field.optionalCount,
   /** See `processOf`. */
   process: field.optionalString,
+  /** `node` if the drain of its node has set it, otherwise `instance`. Releases before 0.8 do not say. */
+  scope: field.optionalString,
 });
 
 /** The drain marker of an instance. */
 export const drainRecords = declareRecord({
   key: 'registry/drained/SERVICE/NODE~ID~MARK',
   description:
-    'the mark of a drained instance, with its `process`; with more than 100 readers, `spreadMs` is the time over which they spread their confirmations',
+    'the mark of a drained instance, with its `process`, and the `scope` `node` if `node drain` has set it; with more than 100 readers, `spreadMs` is the time over which they spread their confirmations',
   writers: ['agent', 'sync', 'operator'],
   lifetime: {
     ...withLease,
-    text: 'when you undo the drain or the instance is deregistered, and after 30 days at most',
+    text: 'when you undo the drain or remove the instance, or when the instance has been absent for 30 days',
   },
   schema: drainSchema,
   unreadable: 'empty',
@@ -43,7 +45,7 @@ export const drainRecords = declareRecord({
 export const nodeDrainRecords = declareRecord({
   key: 'registry/drained-nodes/NODE',
   description: 'the mark of a drained node, which stays until the drain is taken back',
-  writers: ['operator'],
+  writers: ['agent', 'operator'],
   lifetime: untilDeleted,
   schema: drainSchema,
   unreadable: 'empty',
@@ -65,7 +67,7 @@ export function keyOfDrained(key: string, prefix: string = defaultPrefix): strin
   return instanceKeyBelow(drainedPrefix(undefined, prefix), key, prefix);
 }
 
-/** A mark that everybody has forgotten ends after 30 days. */
+/** The keeper renews the lease of a mark while its instance is there, so this is the longest absence. */
 export const drainedTtlSeconds = 30 * 86_400;
 
 type Identity = Pick<Instance, 'id' | 'node' | 'sourceNode'>;
@@ -100,11 +102,17 @@ export interface DrainMark {
   readonly isOfImport: boolean;
   readonly value: Buffer;
   readonly modRevision: number;
+  readonly lease: bigint;
 }
 
 /** Undefined if the key is not that of a mark. */
 export function parseMark(
-  { key, modRevision, value }: Pick<KeyValue, 'key' | 'value' | 'modRevision'>,
+  {
+    key,
+    lease = 0n,
+    modRevision,
+    value,
+  }: Pick<KeyValue, 'key' | 'value' | 'modRevision'> & { readonly lease?: bigint },
   prefix?: string,
 ): DrainMark | undefined {
   const place = parseKey(keyOfDrained(key.toString(), prefix) ?? '', prefix);
@@ -120,6 +128,7 @@ export function parseMark(
     isOfImport: isImportedSlot(slot),
     value,
     modRevision,
+    lease,
   };
 }
 
@@ -145,12 +154,23 @@ export function marksToUndo(
   );
 }
 
+export type DrainScope = 'instance' | 'node';
+
+/**
+ * Whether the mark ends with the drain of its node, whose mark has the value `ofNode`. Releases before 0.8 wrote the
+ * marks of all instances just after that of their node, or without it if the user was a host.
+ */
+export function endsWithNode({ value }: Pick<DrainMark, 'value'>, ofNode: Buffer | undefined): boolean {
+  const { scope, since = 0 } = drainRecords.parse(value);
+  return scope === undefined ? since >= (nodeDrainRecords.parse(ofNode).since ?? 0) : scope === 'node';
+}
+
 /**
  * The value of a mark: when it was set, in ms since the epoch, and over which time its readers
  * spread their confirmations.
  */
-export function formatDrainedMark(sinceMs: number, spreadMs = 0, instance?: Identity): string {
-  return drainRecords.format({ since: sinceMs, spreadMs, process: instance && processOf(instance) });
+export function formatDrainedMark(sinceMs: number, spreadMs = 0, instance?: Identity, scope?: DrainScope): string {
+  return drainRecords.format({ since: sinceMs, spreadMs, process: instance && processOf(instance), scope });
 }
 
 const hint = '"hasMark":true';

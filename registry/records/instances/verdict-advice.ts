@@ -10,6 +10,8 @@ export const readinessCheckType = 'kubernetes-readiness';
 export const unguardedCheckId = '_intention';
 /** The check that an agent adds to the instances at its address, while the interface of `--advertise` lacks that. */
 export const absentAddressCheckId = '_address';
+/** The check that a copy of a machine adds to the instances at an address of its original. */
+export const copiedAddressCheckId = '_copied_address';
 
 const refusedAdvice = 'nothing listens there: start the service, or correct its address or port';
 
@@ -43,6 +45,7 @@ const causes: readonly (readonly [RegExp, string])[] = [
 export function checkAdvice({ type, output, id, ofNode }: InstanceCheck): string {
   if (ofNode) return `the check ${id} is about the whole node: look at the machine, not at the service`;
   if (id === absentAddressCheckId) return 'start the VPN or the interface on its machine';
+  if (id === copiedAddressCheckId) return 'leave the address out of its definition, or give that of its own machine';
   if (id === unguardedCheckId)
     return 'start "rollcall guard" on its machine; "rollcall intention show SERVICE" says what is missing';
   if (type === readinessCheckType) return 'Kubernetes decides this: look at the pods with "kubectl describe"';

@@ -28,6 +28,8 @@ export const noteRecords = declareRecord({
     why: field.textUpTo(textCharsMax),
     /** A host that has lost its name. The journal gets an entry even if no key of it was left. */
     node: field.optionalString,
+    /** Nobody has removed the deleted instance, and it may return, so its drain goes on. */
+    keepsDrain: field.optionalFlag,
   }),
   unreadable: 'absent',
 });

@@ -25,6 +25,7 @@ test('an agent gets its node record, and its own instances of each service', (t)
     `grant permission ${role} 2 write /rollcall/answering/host-on-host-a~*`,
     `grant permission ${role} 2 write /rollcall/nodes/host-a`,
     `grant permission ${role} 2 write /rollcall/registry/agents/host-a`,
+    `grant permission ${role} 2 write /rollcall/registry/drained-nodes/host-a`,
     `grant permission ${role} 2 write /rollcall/registry/drained/db/host-a~*`,
     `grant permission ${role} 2 write /rollcall/registry/drained/web/host-a~*`,
     `grant permission ${role} 2 write /rollcall/registry/leases/host-a~*`,
@@ -37,7 +38,7 @@ test('an agent gets its node record, and its own instances of each service', (t)
     `add user ${role}`,
     `grant role ${role} ${role}`,
   ]);
-  const [, , , , own, , , , , , db] = wanted.roles.get(role)!;
+  const [, , , , own, , , , , , , db] = wanted.roles.get(role)!;
   t.is(own!.rangeEnd.length, 0, 'host-a1 is another node');
   const covers = (key: string): boolean =>
     Buffer.from(key).compare(db!.key) >= 0 && Buffer.from(key).compare(db!.rangeEnd) < 0;

@@ -26,6 +26,47 @@ test.serial('a host has the rights of its last valid token, and what an operator
   await core.hasInstances('db/host-4', 'web/host-4');
 });
 
+test.serial(
+  'a host drains only itself, also with an older role, and its drains follow a renaming but no copy',
+  async (t) => {
+    t.timeout(180_000);
+    const [core] = await foundCluster(t, 1);
+    const token = await core.token();
+    const [host] = await Promise.all(['gold', 'other'].map(async (name) => (await hostNode(t, name)).start(token)));
+    const asHost = (...argv: string[]) => runToEnd([...host!.flags('client.env'), ...argv]);
+    const marks = async () =>
+      (await core.run('get', '--prefix', '--keys-only', '/rollcall/registry/drained'))
+        .match(/(?<=drained).*?(?=~|$)/gm)
+        ?.join() ?? '';
+    await core.run('role', 'revoke-permission', 'rollcall-agent-gold', '/rollcall/registry/drained-nodes/gold');
+    t.is((await asHost('node', 'drain', 'gold')).exitCode, 1);
+    await core.process.end('SIGTERM');
+    await core.start();
+    await eventually('the permission', async () =>
+      /drained-nodes/.test(await core.run('role', 'get', 'rollcall-agent-gold')),
+    );
+
+    await host!.register('web');
+    await core.hasInstances('web/gold');
+    await core.run('service', 'drain', 'web', 'web');
+    t.like(await asHost('node', 'drain', 'gold'), { exitCode: 0 });
+    t.regex((await asHost('node', 'drain', 'other')).stderr, /permission denied/);
+    await host!.process.end('SIGINT');
+
+    const copy = await hostNode(t, 'silver');
+    cpSync(host!.directory, copy.directory, { recursive: true });
+    await copy.start(token);
+    await core.hasInstances('web/silver');
+    t.is(await marks(), '-nodes/gold,/web/gold');
+
+    await host!.start(token, '--node=renamed');
+    await core.hasInstances('web/renamed', 'web/silver');
+    await eventually('the drains have moved', async () => (await marks()) === '-nodes/renamed,/web/renamed');
+    t.regex((await asHost('node', 'drain', 'renamed', '--undo')).stderr, /web\/web was drained by itself/);
+    t.is(await marks(), '/web/renamed');
+  },
+);
+
 test.serial('an image works for every copy with a token, and its original keeps its name', async (t) => {
   t.timeout(180_000);
   const [core] = await foundCluster(t, 1);

@@ -607,13 +607,12 @@ test('the first keeper records what a young store has had before, in its order',
 
 test('every end of a drain is recorded once, also between two keepers, and revives no instance', async (t) => {
   const { byAlice, clock, etcd, keeper, told } = cluster();
-  const ids = ['undone', 'deleted', 'expired', 'gone', 'left'];
+  const ids = ['undone', 'deleted', 'gone', 'left'];
   const first = keeper();
   etcd.grant(7n, drainedTtlSeconds);
   for (const id of ids) {
     etcd.put(key(id), record('passing', '', id));
-    const sinceMs = clock.wallMs() - (id === 'expired' ? drainedTtlSeconds * 1000 : 0);
-    await byAlice(put(markOf(id), formatDrainedMark(sinceMs), 7n));
+    await byAlice(put(markOf(id), formatDrainedMark(clock.wallMs()), 7n));
   }
   etcd.delete(key('gone'));
   await clock.runFor(5_000);
@@ -630,7 +629,6 @@ test('every end of a drain is recorded once, also between two keepers, and reviv
     'status | undone | a command | alice',
     'status | undone | http: 500',
     'status | deleted | the mark of the drain was deleted',
-    'status | expired | the drain has expired',
   ]);
   await clock.outcome(second.close());
 });

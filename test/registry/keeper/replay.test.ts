@@ -2,8 +2,9 @@
 
 import test from 'ava';
 import { apiError } from '../../../common/wire/api/errors.ts';
-import { drainedKey } from '../../../registry/records/drains/drained-instances.ts';
+import { drainedKey, drainedTtlSeconds } from '../../../registry/records/drains/drained-instances.ts';
 import { heldKey } from '../../../registry/records/leases/held-record.ts';
+import { leaseRecordKey } from '../../../registry/records/leases/lease-record.ts';
 import { KeptStore } from './kept-store.ts';
 
 test('a deregistration removes only a mark that is older', async (t) => {
@@ -33,6 +34,42 @@ test('a mark survives the expiry and the return of its instance', async (t) => {
   await store.settle();
   await store.replayFrom(start);
   t.deepEqual(store.below('drained'), ['web/a']);
+});
+
+test('a mark outlasts the goodbye of an agent, but not that of "rollcall run"', async (t) => {
+  const store = await KeptStore.start(t);
+  for (const holder of ['agent', 'run']) {
+    const lease = store.lease(holder, { holder });
+    store.register(`web/${holder}`, lease);
+    store.etcd.put(drainedKey('web', holder), '{}');
+    store.etcd.delete(leaseRecordKey(holder, lease));
+    await store.expire(lease);
+  }
+  t.deepEqual(store.below('drained'), ['web/agent']);
+});
+
+test('a mark outlasts an agent whose goodbye only the last keeper has seen', async (t) => {
+  const store = await KeptStore.start(t);
+  const lease = store.lease('a');
+  store.register('web/a', lease);
+  store.etcd.put('/rollcall/nodes/a', '{"address":"10.0.0.1"}', lease);
+  store.etcd.put(drainedKey('web', 'a'), '{}');
+  const goodbye = store.etcd.delete(leaseRecordKey('a', lease));
+  await store.expire(lease);
+  await store.replayFrom(goodbye);
+  t.deepEqual(store.below('drained'), ['web/a']);
+});
+
+test('the lease of a mark is renewed only while its instance is there', async (t) => {
+  const store = await KeptStore.start(t);
+  store.register('web/there', store.lease('there'));
+  for (const [at, slot] of ['there', 'absent'].entries()) {
+    // Shorter than `drainedTtlSeconds`, which only makes the test faster.
+    store.etcd.grant(BigInt(100 + at), drainedTtlSeconds / 600);
+    store.etcd.put(drainedKey('web', slot), '{}', BigInt(100 + at));
+  }
+  await store.clock.runFor(1000 * (drainedTtlSeconds / 300));
+  t.deepEqual(store.below('drained'), ['web/there']);
 });
 
 test('an old expiry does not bring back a hold that is over', async (t) => {

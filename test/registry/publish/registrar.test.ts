@@ -9,6 +9,7 @@ import type { DesiredRecord } from '../../../registry/publish/desired-record.ts'
 import { NameClaim } from '../../../registry/publish/name-claim.ts';
 import { type LeaseHolder, ownLeaseRecord } from '../../../registry/publish/own-lease-record.ts';
 import { Registrar } from '../../../registry/publish/registrar.ts';
+import type { RegistrarOptions } from '../../../registry/publish/registrar-options.ts';
 import type { LeaseEntry, LeaseJournal } from '../../../registry/publish/retired-leases.ts';
 import { instanceSlot } from '../../../registry/records/layouts/instance-slot.ts';
 import { DistantCluster } from '../../agent/publish/distant-cluster.ts';
@@ -28,8 +29,9 @@ function world() {
     warnings.push([message, fields.key ?? fields.keys].filter((each) => each !== undefined).join(': '));
   };
   const log: Logger = { ...silentLogger, warn: note, error: note };
-  const start = (journal?: LeaseJournal, holder?: LeaseHolder, claim?: NameClaim) =>
+  const start = (journal?: LeaseJournal, holder?: LeaseHolder, claim?: NameClaim, more?: Partial<RegistrarOptions>) =>
     new Registrar({
+      ...more,
       ...{ service: cluster.service, clock, random: seededRandom(seed++), log, leaseTtlSeconds: 15 },
       ...(holder === undefined ? {} : { holder }),
       ...(journal === undefined ? {} : { journal }),
@@ -315,6 +317,51 @@ for (const port of [2, 3]) {
     const [mark, instance] = ['registry/drained', 'services'].map((kind) => cluster.keys.get(keyAt(port, kind)));
     t.true(mark !== undefined && mark.modRevision < instance!.createRevision);
     t.false(cluster.keys.has(keyAt(1)));
+  });
+}
+
+function webAt(port: number) {
+  const instance = { id: 'web-1', node: 'host-a', address: '10.0.0.1', port };
+  const [key, mark] = ['services', 'registry/drained'].map((kind) => `/rollcall/${kind}/web/${instanceSlot(instance)}`);
+  const value = JSON.stringify({ ...instance, id: undefined });
+  return { mark: mark!, records: new Map([[key!, { subject: 'web-1', value, essence: value }]]) };
+}
+
+const holderNamed = (name: string): LeaseHolder => ({ node: 'host-a', name, dropExpired: false });
+
+for (const [title, first, second, isCopy, inherits] of [
+  ['an agent inherits the drain of an agent whose lease still lives', 'agent', 'agent', false, true],
+  ['a copy does not inherit the drain of its running original', 'agent', 'agent', true, false],
+  ['a process does not inherit the drain of another that runs with its id', 'run', 'run', false, false],
+] as const) {
+  test(title, async (t) => {
+    const { clock, cluster, start } = world();
+    start(undefined, holderNamed(first)).setDesired(webAt(1).records);
+    await clock.runFor(100);
+    cluster.etcd.put(webAt(1).mark, '{}');
+    start(undefined, holderNamed(second), undefined, { isCopy }).setDesired(webAt(2).records);
+    await clock.runFor(100);
+    t.deepEqual([cluster.keys.has(webAt(1).mark), cluster.keys.has(webAt(2).mark)], [true, inherits]);
+    t.true(cluster.keys.has([...webAt(2).records.keys()][0]!));
+  });
+}
+
+for (const isDown of [true, false]) {
+  test(`a drained instance that is deregistered says ${isDown ? 'that' : 'nothing unless'} its machine shuts down`, async (t) => {
+    for (const holder of ['agent', 'run']) {
+      const { clock, cluster, start } = world();
+      const registrar = start(undefined, holderNamed(holder), undefined, { isShuttingDown: async () => isDown });
+      registrar.setDesired(webAt(1).records);
+      await clock.runFor(100);
+      cluster.etcd.put(webAt(1).mark, '{}');
+      if (holder === 'agent') registrar.setDesired(new Map());
+      await (holder === 'agent' ? clock.runFor(100) : stopped(clock, registrar));
+      t.is(
+        `${cluster.keys.get('/rollcall/registry/notes/host-a')?.value}`.includes('"keepsDrain":true'),
+        isDown,
+        holder,
+      );
+    }
   });
 }
 

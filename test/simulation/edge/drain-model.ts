@@ -1,6 +1,9 @@
 // Which drains are in force. The drain of an instance lasts until it is undone or the instance is
-// deregistered; a change of its port does not end it. That of a node lasts until it is undone, for whatever runs there.
+// removed; neither a change of its port nor the stop of its agent or container ends it. That of a node lasts until it is undone, for whatever runs there.
 
+import { noteKey, noteRecords } from '../../../registry/records/journal/change-note.ts';
+import type { RegistryChange } from '../../../registry/records/journal/registry-change.ts';
+import { leaseRecordKey } from '../../../registry/records/leases/lease-record.ts';
 import type { Timeline } from '../timeline.ts';
 import type { SimHost } from './host.ts';
 import { readMs } from './rules.ts';
@@ -78,7 +81,14 @@ export class DrainModel {
     if (formers.length === 1) subject.drained.makeDue(formers[0]!.drained.dueMs);
   }
 
-  deregistered(subject: Subject): void {
+  deregistered(subject: Subject, { before, revision }: RegistryChange): void {
+    const { keys } = this.#store;
+    const note = keys.get(noteKey(subject.host.name));
+    const isAbsence =
+      note?.modRevision === revision
+        ? noteRecords.parse(note.value)?.keepsDrain
+        : !keys.has(leaseRecordKey(subject.host.name, before!.lease));
+    if (isAbsence) return;
     this.undone([subject]);
     this.#deregistered.set(subject, this.#store.revision);
   }

@@ -94,7 +94,7 @@ export class EdgeInvariants {
       const subject = this.subjects.find(({ keys }) => keys.instance === key);
       if (subject === undefined) for (const host of this.#hosts) host.see(change);
       else this.#holds.see(subject, change);
-      if (subject !== undefined && change.cause === 'deregistered') this.drains.deregistered(subject);
+      if (subject !== undefined && change.cause === 'deregistered') this.drains.deregistered(subject, change);
       if (subject !== undefined && change.cause === 'registered') this.drains.registered(subject, this.subjects);
     }
     this.syncs?.see(changes);

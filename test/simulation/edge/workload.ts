@@ -103,6 +103,8 @@ export class Workload {
     const port = removes ? none : pick(random, offer.portsOf(source));
     journal.note(`CHANGE ${host.name} ${offer.id}: ${source} ${port}`);
     offer.changedMs = timeline.nowMs;
+    // A removal may end a drain while the instance is not registered, and also the drains of its former ports.
+    if (removes) this.#parts.invariants.drains.undone(this.#subjectsOf(host).filter((it) => it.offer === offer));
     if (source === 'file') host.setFile(offer, port);
     else if (source === 'container') host.setContainer(offer, port);
     else void host.register(offer, port);

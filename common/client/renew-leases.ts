@@ -1,12 +1,12 @@
-// Renews leases once, for their whole TTL. This is for leases that pass from one agent process to
-// the next; common/client/lease-keeper.ts keeps the current lease alive.
+// Renews leases once, for their whole TTL. This is for leases that belong to others, or pass from one
+// process to the next; lease-keeper.ts keeps a process's own lease alive.
 
-import { requireLeader } from '../../common/client/outgoing-call.ts';
-import { consumeStream } from '../../common/client/service-stream.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
-import { type Changes, waitUntil } from '../../common/runtime/wait.ts';
-import { LeaseKeepAliveRequest, type LeaseKeepAliveResponse } from '../../common/wire/api/generated/messages.ts';
-import type { Service } from '../../common/wire/api/generated/service.ts';
+import type { Clock } from '../runtime/clock.ts';
+import { type Changes, waitUntil } from '../runtime/wait.ts';
+import { LeaseKeepAliveRequest, type LeaseKeepAliveResponse } from '../wire/api/generated/messages.ts';
+import type { Service } from '../wire/api/generated/service.ts';
+import { requireLeader } from './outgoing-call.ts';
+import { consumeStream } from './service-stream.ts';
 
 /**
  * Resolves with true when there is a response for every lease, including expired ones. Resolves with false
