@@ -3,9 +3,11 @@
 
 import { existsSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { machineFile } from '../../access/identity/saved-machine.ts';
 import { readEnvironmentFile } from '../../common/files/environment-file.ts';
 import { parseSelector } from '../../common/host/address-selector.ts';
 import { runTool } from '../../common/host/run-tool.ts';
+import { printableLine } from '../../common/printable-text.ts';
 import { directoryUser } from '../../common/runtime/disk/directory-user.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
@@ -13,12 +15,13 @@ import { usageError } from '../service-arguments.ts';
 import { hostSettingsPath } from '../settings/host-settings.ts';
 import { packageData } from '../settings/own-machine.ts';
 import { defineVerb, textFlag, type Verb } from '../verb.ts';
+import { forgetMachine, registrationsFile } from './shared-registrations.ts';
 
 const roles = ['host', 'agent', 'dns', 'proxy'];
-/** In a data directory. `tls` shows that the machine has joined, so it goes last. */
-const identityFiles = ['node-id.json', 'client.env', 'tls'];
-/** Whoever can read the image must not learn the registry from it. */
-const savedRegistry = /^registry\.(?:.*\.)?gz$/;
+/** Every other file of a data directory may be about this one machine, or tell the readers of an image about the cluster. */
+const keptFiles = ['format', 'definitions.json', registrationsFile, machineFile];
+/** It shows that the machine has joined, so it goes last. Other directories are not a host's. */
+const keysDirectory = 'tls';
 const personalSetting = /^ROLLCALL_(?:HOST_|AGENT_)?(?:NODE|NODE_ID|ADVERTISE)$/;
 const stopMs = 60_000;
 
@@ -28,21 +31,26 @@ export const nodeReset: Verb = {
     usage: '[flags]',
     summary: 'prepares this machine to become an image, or makes a copy of a machine a host of its own; needs root',
     details:
-      'Stops the host, and deletes its key, its certificate and its copy of the registry. Services and settings stay.\n' +
+      'Stops the host, and deletes its key, its certificate and all that it knows of the cluster. Settings and definition\n' +
+      'files stay, and so do the registrations of its API that name no address.\n' +
       'At its next start, each machine joins under its own name, and needs a valid join token for that.\n' +
       'The cluster is not changed.',
     options: {
       'data-dir': textFlag('', 'DIR', 'the data directory of a host that systemd does not run; stop it first'),
     },
-    async run({ args, session: { out }, values }) {
+    async run({ args, session: { out, random }, values }) {
       if (args.length > 0) throw usageError('node reset takes no arguments; it changes the machine on which it runs');
       try {
         const variables = values.dataDir === '' ? unitVariables() : {};
         const directories = values.dataDir === '' ? await stopUnits(variables) : [realpathSync(values.dataDir)];
         directories.forEach(refuseInUse);
         const found = directories.flatMap(personalFiles);
+        const dropped: string[] = [];
+        for (const directory of directories) dropped.push(...(await forgetMachine(directory, random)));
         for (const path of found) rmSync(path, { recursive: true });
         out.write(found.length === 0 ? 'This machine has no identity.\n' : `Deleted ${found.join(', ')}.\n`, { found });
+        for (const name of dropped)
+          out.complain(printableLine(`Note: removed the ${name}, which was registered for this one machine`));
         out.write(
           'Shut it down to make an image. Each machine that starts needs its own host name and a valid join token.\n',
         );
@@ -58,8 +66,11 @@ export const nodeReset: Verb = {
 };
 
 function personalFiles(directory: string): string[] {
-  const copies = readdirSync(directory).filter((name) => savedRegistry.test(name));
-  return [...copies, ...identityFiles].map((name) => join(directory, name)).filter(existsSync);
+  const entries = readdirSync(directory, { withFileTypes: true });
+  const files = entries.flatMap((it) => (it.isFile() && !keptFiles.includes(it.name) ? it.name : []));
+  if (files.length > 0 && !entries.some(({ name }) => name === 'format' || name === 'client.env'))
+    throw new Error(`${directory} is not the data directory of a host; nothing was deleted`);
+  return [...files, keysDirectory].map((name) => join(directory, name)).filter(existsSync);
 }
 
 /** An interface or a network gives each copy its own address. */
