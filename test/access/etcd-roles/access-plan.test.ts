@@ -25,6 +25,7 @@ test('an agent gets its node record, and its own instances of each service', (t)
     `grant permission ${role} 2 write /rollcall/answering/host-on-host-a~*`,
     `grant permission ${role} 2 write /rollcall/nodes/host-a`,
     `grant permission ${role} 2 write /rollcall/registry/agents/host-a`,
+    `grant permission ${role} 2 write /rollcall/registry/drained-nodes/host-a`,
     `grant permission ${role} 2 write /rollcall/registry/drained/db/host-a~*`,
     `grant permission ${role} 2 write /rollcall/registry/drained/web/host-a~*`,
     `grant permission ${role} 2 write /rollcall/registry/leases/host-a~*`,
