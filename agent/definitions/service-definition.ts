@@ -4,10 +4,10 @@
 // the record for the cluster.
 
 import type { TaggedAddresses } from '../../registry/records/instances/consul-details.ts';
-import type { NamedPorts } from '../../registry/records/instances/named-ports.ts';
+import type { HttpPorts, NamedPorts } from '../../registry/records/instances/named-ports.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
 
-export interface ServiceDefinition extends NamedPorts {
+export interface ServiceDefinition extends NamedPorts, HttpPorts {
   readonly service: string;
   /** Unique within the agent. */
   readonly id: string;

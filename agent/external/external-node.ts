@@ -10,6 +10,8 @@ import { instanceKey, nodeKey } from '../../registry/records/layouts/key-layout.
 import { formatNode, type Node } from '../../registry/records/nodes/node.ts';
 import { wanOf } from '../../registry/records/routing/remote-reading.ts';
 import { worstStatus } from '../checks/check-status.ts';
+import { checkedHttpPorts } from '../checks/http-ports.ts';
+import { ConsulFields } from '../definitions/consul-fields.ts';
 import { nodeCheck } from '../kv/session.ts';
 import { tagsMark } from '../state/catalog-tags.ts';
 
@@ -165,9 +167,13 @@ function settled(node: Node, instances: ReadonlyMap<string, Instance>, wallMs: n
     const status = worstStatus(checks.map((check) => check.status));
     const since = instance.status === status && instance.since !== undefined ? instance.since : wallMs;
     const slot = instanceSlot({ ...instance, node: node.name, address });
-    const { wanAddress: _, ...own } = instance;
+    const { wanAddress: _, httpPorts: __, ...own } = instance;
+    const probes = instance.checks.map((check) =>
+      check.ofNode ? undefined : new ConsulFields(check.definition).get('HTTP'),
+    );
+    const ofChecks = checkedHttpPorts({ ...own, address, urls: probes.filter((url) => typeof url === 'string') });
     const place = inheritedLocality(instance, { ...locality(node), wanAddress: wanOf(node.external?.taggedAddresses) });
-    return { ...own, ...place, node: node.name, address, slot, checks, status, since };
+    return { ...own, ...place, ...ofChecks, node: node.name, address, slot, checks, status, since };
   });
   return { node, instances: new Map(after.map((instance) => [instance.id, instance])) };
 }

@@ -13,13 +13,14 @@ import {
   serviceNames,
 } from '../../registry/records/instances/instance.ts';
 import { inheritedLocality, type Locality, locality } from '../../registry/records/instances/locality.ts';
-import { namedPorts } from '../../registry/records/instances/named-ports.ts';
+import { type HttpPorts, namedPorts } from '../../registry/records/instances/named-ports.ts';
 import { instanceSlot } from '../../registry/records/layouts/instance-slot.ts';
 import { instanceKey, nodeKey } from '../../registry/records/layouts/key-layout.ts';
 import type { AclReport } from '../../registry/records/nodes/acl-report.ts';
 import { formatNode, type NodeDetails } from '../../registry/records/nodes/node.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import { holdChecksOf } from '../checks/hold-checks.ts';
+import { checkedHttpPorts, isThisMachine } from '../checks/http-ports.ts';
 import type { ServiceDefinition } from '../definitions/service-definition.ts';
 
 export interface CheckReport
@@ -41,6 +42,7 @@ export interface InstanceState {
   readonly definition: ServiceDefinition;
   /** The address of the service, or else of the host. */
   readonly address: string;
+  readonly hostAddress?: string | undefined;
   readonly checks: readonly CheckReport[];
   readonly tagChecks?: readonly (CheckReport & { readonly tag: string })[];
   readonly node: string;
@@ -69,6 +71,7 @@ export function instanceRecord(state: InstanceState): KeyedRecord {
     port,
     protocol,
     ...(definition.namesTcp ? { namesTcp: true } : {}),
+    ...httpPortsOf(state),
     tags: [...tags, ...passedTags(tagChecks)],
     meta,
     weight,
@@ -94,6 +97,13 @@ export function instanceRecord(state: InstanceState): KeyedRecord {
   const value = Buffer.byteLength(whole) > instanceBytesMax ? essence : whole;
   const shared = definition.enableTagOverride ? { isShared: true as const } : {};
   return { key: instanceKey(names.service, slot), record: { subject: `instance ${id}`, value, essence, ...shared } };
+}
+
+export function httpPortsOf(state: Pick<InstanceState, 'definition' | 'address' | 'hostAddress' | 'node'>): HttpPorts {
+  const { address, definition, hostAddress, node } = state;
+  const urls = definition.checks.flatMap(({ target }) => (target.kind === 'http' ? target.url : []));
+  const isLocal = ['', hostAddress, node].includes(definition.address) || isThisMachine(address);
+  return checkedHttpPorts({ ...definition, address, urls, localNode: isLocal ? node : undefined });
 }
 
 function storedCheck({ summary, ...check }: CheckReport): InstanceCheck {

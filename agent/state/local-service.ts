@@ -8,7 +8,7 @@ import type { RunningCheck } from '../checks/running-check.ts';
 import { checkTiming } from '../definitions/check-timing.ts';
 import type { SourcedService } from '../definitions/definition-files.ts';
 import type { ServiceDefinition } from '../definitions/service-definition.ts';
-import { type CheckReport, instanceRecord, type KeyedRecord } from './desired-records.ts';
+import { type CheckReport, httpPortsOf, instanceRecord, type KeyedRecord } from './desired-records.ts';
 import { type Maintenance, maintenanceReport } from './maintenance.ts';
 
 export interface LocalService {
@@ -23,6 +23,8 @@ export interface LocalService {
    */
   readonly key: string | undefined;
   readonly status: CheckStatus;
+  /** As in its record. */
+  readonly httpPorts?: readonly number[] | undefined;
   /** Wall-clock ms at which the service got its present status. */
   readonly since: number;
 }
@@ -88,6 +90,12 @@ export class Service implements LocalService {
     return this.keyed?.key;
   }
 
+  get httpPorts(): readonly number[] | undefined {
+    const { hostAddress, node } = this.#surroundings;
+    const { address = '', definition } = this;
+    return httpPortsOf({ definition, address, hostAddress: hostAddress(), node }).httpPorts;
+  }
+
   get since(): number {
     return this.#dated?.since ?? 0;
   }
@@ -111,6 +119,7 @@ export class Service implements LocalService {
     this.#built ??= instanceRecord({
       definition: this.definition,
       address: this.address,
+      hostAddress: this.#surroundings.hostAddress(),
       checks: this.#reports(),
       tagChecks: this.checks.flatMap((check) => {
         const { tag } = check.definition;

@@ -1,7 +1,7 @@
 // The effects of new settings that an operator may not expect. Pure.
 
 import type { Instance } from '../../registry/records/instances/instance.ts';
-import { namedProtocol } from '../../registry/records/instances/named-ports.ts';
+import { protocolOf } from '../../registry/records/instances/named-ports.ts';
 import {
   balanceHeader,
   type TrafficSettings,
@@ -28,7 +28,7 @@ export function ruleNotes(given: TrafficSettings, circumstances: Circumstances):
 
 /** Whether the plain virtual name is balanced by request. */
 export function speaksHttp({ instances, protocol }: Circumstances): boolean {
-  return instances.map((it) => namedProtocol(it) ?? protocol).every((it) => it === 'http' || it === 'grpc');
+  return instances.map((it) => protocolOf(it, protocol)).every((it) => it === 'http' || it === 'grpc');
 }
 
 /** The flags that turn on something that needs requests. */

@@ -1,7 +1,7 @@
 // `service show`: all instances of one service with all their details, including unreadable ones.
 
 import type { Instance } from '../../registry/records/instances/instance.ts';
-import { portTexts } from '../../registry/records/instances/named-ports.ts';
+import { portTexts, protocolOf } from '../../registry/records/instances/named-ports.ts';
 import { problemOf, verdictOf } from '../../registry/records/instances/verdict.ts';
 import { reportedKey } from '../../registry/records/reports/proxy-reports.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
@@ -76,6 +76,7 @@ export const serviceShow = defineVerb({
         instances: instances.map(({ key, instance, lease }) => ({
           key,
           ...instance,
+          protocol: protocolOf(instance),
           ...(lease === 0n ? {} : { lease: hex16(lease) }),
         })),
         unreadable,

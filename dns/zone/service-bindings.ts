@@ -3,6 +3,7 @@
 // every URL of that name. So only instances that speak TLS have them.
 
 import type { Instance } from '../../registry/records/instances/instance.ts';
+import { protocolOf } from '../../registry/records/instances/named-ports.ts';
 import { isAtPort } from '../../registry/records/instances/port-views.ts';
 import type { Name } from '../wire/name.ts';
 import { RecordType } from '../wire/protocol.ts';
@@ -64,7 +65,7 @@ function declaredAlpn(instance: Instance): string | undefined {
 function alpnOf(instance: Instance): readonly string[] {
   const ids = declaredAlpn(instance)
     ?.split(',')
-    .map((id) => id.trim()) ?? [alpnIds[instance.protocol] ?? ''];
+    .map((id) => id.trim()) ?? [alpnIds[protocolOf(instance)] ?? ''];
   return [...new Set(ids)].filter((id) => id !== '' && Buffer.byteLength(id) <= 255);
 }
 

@@ -2,26 +2,23 @@
 // and the rules decide that, never the first bytes of a client. Pure.
 
 import type { Selection } from '../../registry/catalog/selection.ts';
-import { namedProtocol } from '../../registry/records/instances/named-ports.ts';
+import { protocolOf } from '../../registry/records/instances/named-ports.ts';
 import type { Known, Unavailable } from '../../registry/resolve/resolution.ts';
 import { unhidden } from '../../registry/resolve/selector.ts';
 
 /** What the proxy can speak to an instance. With `https`, the bytes are encrypted; `http2` may lack HTTP/1.1. */
 const protocols: ReadonlySet<string> = new Set(['http', 'grpc']);
 
-/** What the instances say: all name one of those protocols, some name none, or one names another. */
-type Naming = 'http' | 'none' | 'other';
-
-const known = new WeakMap<Selection, { readonly version: number; readonly naming: Naming }>();
+const known = new WeakMap<
+  Selection,
+  { readonly version: number; readonly rule: string | undefined; readonly isHttp: boolean }
+>();
 
 /** Instances that are not available count too, so that health changes nothing. `rule`: for those that name none. */
-export function speaksHttp(resolution: Known | Unavailable | undefined, rule = 'tcp'): boolean {
+export function speaksHttp(resolution: Known | Unavailable | undefined, rule?: string): boolean {
   if (resolution === undefined || resolution.kind === 'unavailable' || resolution.tier.selection.size === 0)
     return false;
-  return [resolution.tier, ...resolution.ranked].every(({ selection }) => {
-    const naming = namingOf(selection);
-    return naming === 'http' || (naming === 'none' && protocols.has(rule));
-  });
+  return [resolution.tier, ...resolution.ranked].every(({ selection }) => allSpeakHttp(selection, rule));
 }
 
 /** For a name that `speaksHttp`: whether all its instances understand HTTP/2. Undefined while none is known. */
@@ -29,16 +26,14 @@ export function speaksGrpc(resolution: Known | Unavailable | undefined, rule?: s
   if (resolution === undefined || resolution.kind === 'unavailable' || resolution.tier.selection.size === 0)
     return undefined;
   return [resolution.tier, ...resolution.ranked].every(({ selection }) =>
-    unhidden(selection.members()).every(({ instance }) => (namedProtocol(instance) ?? rule) === 'grpc'),
+    unhidden(selection.members()).every(({ instance }) => protocolOf(instance, rule) === 'grpc'),
   );
 }
 
-function namingOf(selection: Selection): Naming {
+function allSpeakHttp(selection: Selection, rule: string | undefined): boolean {
   const before = known.get(selection);
-  if (before?.version === selection.version) return before.naming;
-  const others = unhidden(selection.members()).filter(({ instance }) => !protocols.has(instance.protocol));
-  const isUnnamed = others.every(({ instance }) => namedProtocol(instance) === undefined);
-  const naming = others.length === 0 ? 'http' : isUnnamed ? 'none' : 'other';
-  known.set(selection, { version: selection.version, naming });
-  return naming;
+  if (before?.version === selection.version && before.rule === rule) return before.isHttp;
+  const isHttp = unhidden(selection.members()).every(({ instance }) => protocols.has(protocolOf(instance, rule)));
+  known.set(selection, { version: selection.version, rule, isHttp });
+  return isHttp;
 }

@@ -4,6 +4,7 @@
 
 import { cached } from '../../common/runtime/cached.ts';
 import type { Instance } from '../records/instances/instance.ts';
+import { protocolOf } from '../records/instances/named-ports.ts';
 import { portViews } from '../records/instances/port-views.ts';
 import { dnsLabel, instanceLabel, namesBelow } from '../records/names/dns-label.ts';
 import {
@@ -84,7 +85,9 @@ export class ServiceEntry implements Versioned {
   /** Instances with this protocol or tag, each as a single label, and this transport. */
   bySpoken(label: string, transport: string): Selection {
     this.#bySpoken ??= new GroupIndex(this.#whole.members(), (instance) =>
-      [instance.protocol, ...instance.tags].map((each) => `${dnsLabel(each)}.${transportOf(instance)}`),
+      [instance.protocol, protocolOf(instance), ...instance.tags].map(
+        (each) => `${dnsLabel(each)}.${transportOf(instance)}`,
+      ),
     );
     return this.#bySpoken.get(`${label}.${transport}`);
   }

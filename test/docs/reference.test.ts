@@ -107,6 +107,7 @@ test('the table of the stored value has the fields that are stored', (t) => {
       'hasMark',
       'dropExpired',
       'holdChecks',
+      'httpPorts',
       'zone',
       'wanAddress',
       'ports',

@@ -62,3 +62,30 @@ test('a host obeys rules at every way in, also for inherited connections and wit
   await host.restart();
   await check(green);
 });
+
+test('an HTTP check makes a virtual name balance requests, once all instances have one and no rule objects', async (t) => {
+  const world = await VirtualWorld.create(t);
+  const { host, machine } = world;
+  await world.setUp();
+  await host.start();
+  const program = `http.createServer(({ socket }, response) => response.end(socket.localAddress + ' '))
+    .listen(7100, '0.0.0.0', () => console.log('ready'))`;
+  await machine.start([process.execPath, '-e', program]).waitFor('ready');
+  const url = `http://web.virtual.${domain}/`;
+  const oneConnectionReaches = (count: number) =>
+    eventually(`${count} instances`, async () => {
+      const answers = (await machine.run(['curl', '-s', '--noproxy', '*', url, url, url, url])).stdout
+        .trim()
+        .split(' ');
+      return answers.length === 4 && new Set(answers).size === count;
+    });
+  await world.register('web/a', { address: '127.0.0.2', port: 7100, httpPorts: [7100] });
+  await world.register('web/b', { address: '127.0.0.3', port: 7100, httpPorts: [7100] });
+  await oneConnectionReaches(2);
+  await world.register('web/old', { address: '127.0.0.4', port: 7100 });
+  await oneConnectionReaches(1);
+  await world.register('web/old', { address: '127.0.0.4', port: 7100, httpPorts: [7100] });
+  await oneConnectionReaches(3);
+  t.like(await world.rollcall('service', 'rules', 'set', 'web', '--protocol=tcp'), { code: 0 });
+  await oneConnectionReaches(1);
+});

@@ -32,7 +32,7 @@ import {
   tagsMax,
 } from './instance.ts';
 import { type Locality, locality, zoneProblem } from './locality.ts';
-import { parseNamedPorts } from './named-ports.ts';
+import { httpPorts, parseNamedPorts } from './named-ports.ts';
 
 export type ParsedInstance = { readonly instance: Instance } | { readonly problem: string };
 
@@ -190,6 +190,7 @@ function instanceFrom(fields: Record<string, unknown>, defaults: InstanceDefault
     ...(fields.servesWarning === true ? { servesWarning: true as const } : {}),
     ...(fields.isGuarded === true ? { isGuarded: true as const } : {}),
     ...(fields.namesTcp === true ? { namesTcp: true as const } : {}),
+    ...(fields.httpPorts === undefined ? {} : httpPorts(fields)),
   };
 }
 

@@ -56,6 +56,8 @@ export interface Instance extends ConsulDetails, HoldTerms, Locality, NamedPorts
   readonly protocol: string;
   /** Its registration names `tcp`, which is otherwise only the default, and gives way to the service's rule. */
   readonly namesTcp?: true;
+  /** See `HttpPorts`. */
+  readonly httpPorts?: readonly number[];
   readonly tags: readonly string[];
   readonly meta: Readonly<Record<string, string>>;
   /** RFC 2782 weight, 0 to 65535: its share among instances of equal priority. */
@@ -174,6 +176,7 @@ export function formatInstance(instance: Instance): string {
     sourceNode: instance.sourceNode,
     servesWarning: instance.servesWarning,
     namesTcp: instance.namesTcp,
+    httpPorts: instance.httpPorts,
     isGuarded: instance.isGuarded,
     tagChecks: instance.tagChecks,
   });

@@ -2,6 +2,8 @@
 // not know this field uses that. A list that cannot be read counts as absent, and never keeps an
 // instance out of the answers.
 
+import { isWholeIn } from '../../../common/runtime/parsed-values.ts';
+
 export interface NamedPort {
   /** Unique in its instance, without regard to case. */
   readonly name: string;
@@ -69,4 +71,26 @@ export function storedProtocol(named: string | undefined): StoredProtocol {
 /** The inverse of `storedProtocol`. */
 export function namedProtocol({ namesTcp, protocol }: StoredProtocol): string | undefined {
   return protocol === 'tcp' && !namesTcp ? undefined : protocol;
+}
+
+export interface HttpPorts {
+  /**
+   * The numbers of its ports that have a plain HTTP check; absent, not empty, if none has. It is not
+   * stored as the protocol, because readers of earlier releases would put that before the service's rule.
+   */
+  readonly httpPorts?: readonly number[];
+}
+
+/** The same field, from any value. What is not a port is left out. */
+export function httpPorts({ httpPorts: given }: { readonly httpPorts?: unknown }): HttpPorts {
+  const ports = Array.isArray(given) ? given.slice(0, namedPortsMax).filter((port) => isWholeIn(port, 1, 65535)) : [];
+  return ports.length === 0 ? {} : { httpPorts: ports };
+}
+
+/**
+ * The protocol of an instance, or of a view of one of its ports: the named one, or else that of the
+ * service's `rule`, or else what its checks show.
+ */
+export function protocolOf(listening: StoredProtocol & HttpPorts & { readonly port: number }, rule?: string): string {
+  return namedProtocol(listening) ?? rule ?? (listening.httpPorts?.includes(listening.port) ? 'http' : 'tcp');
 }
