@@ -4,8 +4,10 @@ import { clientOptions } from '../common/config/client-options.ts';
 import { defineOptions } from '../common/config/option.ts';
 import { rowsIn } from '../common/config/option-rows.ts';
 import { defaultAgent } from '../common/consul/own-agent.ts';
+import { formatDuration } from '../common/runtime/units.ts';
 import { dropExpired, leaseTtl } from '../registry/catalog/registry-options.ts';
 import { siteOptions } from '../registry/sites/site-options.ts';
+import { portCheckIntervalMs } from './definitions/port-check.ts';
 
 const section = 'Service';
 const checks = 'Check';
@@ -30,7 +32,7 @@ export const options = defineOptions({
   },
   protocol: text(
     'NAME',
-    "tcp, udp, or an application protocol such as http (default: the service's rule, or else tcp)",
+    "tcp, udp, or an application protocol such as http (default: the service's rule, or http with an HTTP check, or else tcp)",
   ),
   tag: list('TAG', 'tag of the instance; may be repeated'),
   meta: list('NAME=VALUE', 'free-form information; may be repeated'),
@@ -63,7 +65,7 @@ export const options = defineOptions({
   ),
   interval: {
     kind: 'duration',
-    default: '5s',
+    default: formatDuration(portCheckIntervalMs),
     minMs: 100,
     maxMs: 3_600_000,
     section: checks,

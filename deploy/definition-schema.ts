@@ -95,14 +95,14 @@ const checkTypes: Record<keyof typeof allCheckKeys, Schema> = {
   tls_skip_verify: flag,
 };
 
-/** A key that is not required may have no value. */
+/** A key that is not required may have no value, except `checks`. */
 function mapping(
   keys: Readonly<Record<string, DefinitionKey>>,
   types: Readonly<Record<string, Schema>>,
   [required, ...optional]: readonly [string, ...string[]],
 ): Schema & { readonly properties: Schema } {
   const properties = [required, ...optional].map((name) => {
-    const type = name === required ? types[name] : { anyOf: [types[name], { type: 'null' }] };
+    const type = name === required || name === 'checks' ? types[name] : { anyOf: [types[name], { type: 'null' }] };
     return [name, { description: keys[name]!.help.replace(/\[([^[\]]+)\]\([^()]+\)/g, '$1'), ...type }] as const;
   });
   return {

@@ -382,6 +382,7 @@ const networkAdapters: Readonly<Record<string, string>> = {
   'agent/checks/h2-ping-probe.ts': 'h2PingProbe',
   'agent/checks/http-probe.ts': 'httpProbe',
   'agent/checks/probe-socket.ts': 'openProbeSocket',
+  'agent/checks/quiet-probe.ts': 'quietProbe',
   'agent/checks/tcp-probe.ts': 'tcpProbe',
   'agent/checks/udp-probe.ts': 'udpProbe',
   'agent/docker/engine-socket.ts': 'engineAt',

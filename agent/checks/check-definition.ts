@@ -15,7 +15,9 @@ export interface AliasTarget {
 
 export type CheckTarget =
   | ({ readonly kind: 'http' } & HttpTarget)
-  | ({ readonly kind: 'tcp' | 'udp' | 'h2ping' } & SocketTarget)
+  /** `isQuiet`: the server's program must not get the connection. */
+  | ({ readonly kind: 'tcp'; readonly isQuiet?: true } & SocketTarget)
+  | ({ readonly kind: 'udp' | 'h2ping' } & SocketTarget)
   | ({ readonly kind: 'grpc' } & GrpcTarget)
   /** A program and its arguments. */
   | { readonly kind: 'script'; readonly command: readonly string[] }
@@ -23,8 +25,8 @@ export type CheckTarget =
   | ({ readonly kind: 'alias' } & AliasTarget)
   /** The process reports its own status, and is critical after `ttlMs` without a report. */
   | { readonly kind: 'ttl'; readonly ttlMs: number }
-  /** Only another version of the agent can run it. */
-  | { readonly kind: 'unknown' };
+  /** This agent cannot run it. Without a `reason`, another version of the agent can. */
+  | { readonly kind: 'unknown'; readonly reason?: string };
 
 export interface CheckDefinition {
   /** Unique within the service. Default: `http`, `tcp`, `http-2` … */

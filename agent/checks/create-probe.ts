@@ -11,6 +11,7 @@ import { httpProbe } from './http-probe.ts';
 import { osServiceProbe } from './os-service-probe.ts';
 import { type Probe, probeResult } from './probe.ts';
 import type { Restricted } from './probe-socket.ts';
+import { quietProbe } from './quiet-probe.ts';
 import { scriptProbe } from './script-probe.ts';
 import { tcpProbe } from './tcp-probe.ts';
 import { udpProbe } from './udp-probe.ts';
@@ -29,9 +30,10 @@ export interface ProbeDependencies extends Restricted {
 
 export type ProbeFor = (target: ProbeTarget, dependencies: ProbeDependencies) => Probe;
 
-/** Without evidence, a check keeps its status. */
-function idle(reason: string): Probe {
-  return async () => ({ ...probeResult('critical', reason), undecided: true });
+/** Undefined if this agent may run the check. */
+export function whyNotRun(target: CheckTarget, { runsScripts = true }: ProbeDependencies): string | undefined {
+  if (target.kind === 'unknown') return target.reason ?? 'this version of the agent does not know this type of check';
+  return target.kind === 'script' && !runsScripts ? 'scripts run only with --enable-local-script-checks' : undefined;
 }
 
 /** The probes of one process, which share `lookup` for the host names of checks. */
@@ -40,13 +42,15 @@ export function realProbes(lookup: LookupFunction): ProbeFor {
 }
 
 function createProbe(defined: ProbeTarget, dependencies: ProbeDependencies, lookup: LookupFunction): Probe {
-  const { clock, random, readHealth, refusalAt, runsScripts = true } = dependencies;
+  const { clock, random, readHealth, refusalAt } = dependencies;
+  const obstacle = whyNotRun(defined, dependencies);
+  const refused: Probe = async () => probeResult('critical', obstacle ?? '');
   const target = { ...defined, refusalAt };
   switch (target.kind) {
     case 'http':
       return httpProbe(target, lookup);
     case 'tcp':
-      return tcpProbe(target, lookup);
+      return target.isQuiet ? quietProbe(target, clock, lookup) : tcpProbe(target, lookup);
     case 'udp':
       return udpProbe(target, clock, lookup);
     case 'grpc':
@@ -54,15 +58,13 @@ function createProbe(defined: ProbeTarget, dependencies: ProbeDependencies, look
     case 'h2ping':
       return h2PingProbe(target, lookup);
     case 'script':
-      return runsScripts
-        ? scriptProbe(target.command, { clock, random, env: process.env })
-        : idle('scripts run only with --enable-local-script-checks');
+      return obstacle === undefined ? scriptProbe(target.command, { clock, random, env: process.env }) : refused;
     case 'os_service':
       return osServiceProbe(target.name, { clock, random, env: process.env });
     case 'alias':
       return aliasProbe(target, readHealth);
     case 'unknown':
-      return idle('this version of the agent does not know this type of check');
+      return refused;
   }
 }
 

@@ -3,7 +3,8 @@
 import type { CheckDefinition } from './check-definition.ts';
 import type { CheckMemory } from './check-memory.ts';
 import { CheckRunner, type CheckState } from './check-runner.ts';
-import { type ProbeDependencies, type ProbeFor, startsProgram } from './create-probe.ts';
+import { type ProbeDependencies, type ProbeFor, startsProgram, whyNotRun } from './create-probe.ts';
+import { probeResult } from './probe.ts';
 import type { ProbeGate } from './probe-gate.ts';
 import { TtlCheck } from './ttl-check.ts';
 
@@ -53,7 +54,11 @@ export function startCheck(
   dependencies: CheckDependencies,
   events: CheckEvents,
 ): RunningCheck {
-  return new StartedCheck(definition, past, dependencies, events);
+  const obstacle = whyNotRun(definition.target, dependencies);
+  if (obstacle === undefined) return new StartedCheck(definition, past, dependencies, events);
+  // Neither its initial status nor an earlier result counts, because no later one could correct it.
+  const known = past?.status === 'critical' ? past : { streak: 0 };
+  return new StartedCheck(definition, { ...known, ...probeResult('critical', obstacle) }, dependencies, events);
 }
 
 class StartedCheck implements RunningCheck {

@@ -96,6 +96,14 @@ export function translateCheck(
   };
 }
 
+/** For a `Check` in which nothing is set. Clients send that for none, and Consul accepts it. */
+export function vetEmptyCheck(value: unknown, path: FieldPath, reader: FieldReader): void {
+  const check = new ConsulFields(value);
+  check.refuse(path, reader, known, unsupported);
+  if (!reader.isYaml) return;
+  for (const name of check.others([])) if (check.isBlank(name)) reader.noValue([...path, name]);
+}
+
 /** Consul's files and its catalog take any word as a status. */
 export function knownStatus(value: unknown, path: FieldPath, reader: FieldReader): unknown {
   if (typeof value !== 'string' || checkStatuses.some((status) => status === value)) return value;

@@ -33,7 +33,12 @@ export class ConsulFields {
     return value === null || value === '' ? undefined : value;
   }
 
-  /** The same for a number or a flag, which may be in quotes. Older agents read it only without. */
+  /** Whether the field is there, but null or the empty string. */
+  isBlank(name: string): boolean {
+    return this.#fields.has(plain(name)) && this.get(name) === undefined;
+  }
+
+  /** The same as `get` for a number or a flag, which may be in quotes. Older agents read it only without. */
   typed(name: string): unknown {
     return unquoted(this.get(name));
   }

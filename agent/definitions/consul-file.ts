@@ -67,6 +67,12 @@ export function readConsulFile(file: Fields, reader: FieldReader, defaults: Defi
   const { given, checks } = sorted(file, reader, distrust);
   /** Also those with a problem. */
   const own = new Set(given.map(({ value }) => idOf(new ConsulFields(value))));
+  for (const [name, content] of Object.entries(file)) {
+    if (!reader.isYaml || reader.wasAccepted || content !== null || !/^checks?$/i.test(name)) continue;
+    reader.noValue([name]);
+    // The missing checks may be those of any service in this file.
+    for (const id of own) incomplete.add(String(id));
+  }
   const services = new Map<unknown, TranslatedService>();
   for (const { value, path } of given) {
     const service = reader.faultless(() => translateService(serviceFromFile(value), path, reader));

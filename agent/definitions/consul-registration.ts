@@ -17,8 +17,6 @@ export interface ConsulRegistration {
   readonly requestedChecks: ReadonlySet<string>;
   /** Accepted fields without effect, for the log. */
   readonly ignored: readonly Problem[];
-  /** Fields that Consul does not have either. Accepted, because clients of 0.1 may send them. */
-  readonly unknown?: readonly Problem[];
 }
 
 export const requestSource = 'request body';
@@ -32,12 +30,9 @@ export function readConsulRegistration(
   defaults: DefinitionDefaults,
   earlierOf: (id: string) => DefinitionFields | undefined = () => undefined,
 ): ConsulRegistration {
-  const unknown: Problem[] = [];
   const ignored: Problem[] = [];
-  const reader = new FieldReader(requestSource, { unknownFields: unknown, ignored });
-  const read = { ...readFields(body, reader, defaults, earlierOf), ignored };
-  // A misspelled field often explains the other problems.
-  return read.problems.length > 0 ? { ...read, problems: [...unknown, ...read.problems] } : { ...read, unknown };
+  const reader = new FieldReader(requestSource, { ignored });
+  return { ...readFields(body, reader, defaults, earlierOf), ignored };
 }
 
 function readFields(

@@ -4,7 +4,7 @@
 
 import { isMapping } from '../../common/runtime/parsed-values.ts';
 import { parseDuration } from '../../common/runtime/units.ts';
-import { type TranslatedCheck, translateCheck } from './consul-check.ts';
+import { type TranslatedCheck, translateCheck, vetEmptyCheck } from './consul-check.ts';
 import { ConsulFields, type Translation, withoutUndefined } from './consul-fields.ts';
 import { translatePorts } from './consul-ports.ts';
 import { type FieldPath, type FieldReader, shown } from './field-reader.ts';
@@ -28,10 +28,14 @@ const names: Readonly<Record<string, readonly [string, string?]>> = {
   zone: ['Locality', 'Zone'],
   checks: ['Checks'],
 };
-const unsupportedFields = ['Proxy', 'Connect', 'SocketPath', 'Namespace', 'Partition'];
+const unsupportedFields = ['Proxy', 'ProxyDestination', 'Connect', 'SocketPath', 'Namespace', 'Partition'];
 const unsupported = ['Kind', ...unsupportedFields];
-const known = [...new Set(Object.values(names).map(([name]) => name)), 'Check', 'Token', 'Kind'];
-const weightFields = ['Passing', 'Warning'];
+const known = [...new Set(Object.values(names).map(([name]) => name)), 'Check', 'Token', 'Kind', 'AI'];
+/** Consul's answers have these as well, and a client may register again what it has read. */
+const knownInRequests = [...known, 'Service', 'Datacenter', 'PeerName', 'ContentHash', 'CreateIndex', 'ModifyIndex'];
+export const serviceFieldNames = [...knownInRequests, ...unsupportedFields];
+const localityFields = ['Region', 'Zone'];
+export const weightFields = ['Passing', 'Warning'];
 const none: readonly string[] = [];
 const metaKey = /^[A-Za-z0-9_-]+$/;
 const metaCharsMax = 512;
@@ -41,8 +45,14 @@ export interface TranslatedService extends Translation {
   readonly checks: readonly TranslatedCheck[];
 }
 
-export function localityIn(owner: ConsulFields): Record<'region' | 'zone', unknown> {
+/** `path` is the position of `owner`. */
+export function localityIn(
+  owner: ConsulFields,
+  path: FieldPath,
+  reader: FieldReader,
+): Record<'region' | 'zone', unknown> {
   const fields = new ConsulFields(owner.get('Locality'));
+  fields.refuse([...path, owner.written('Locality')], reader, localityFields, none);
   return { region: fields.get('Region'), zone: fields.get('Zone') };
 }
 
@@ -50,8 +60,10 @@ export function localityIn(owner: ConsulFields): Record<'region' | 'zone', unkno
 export function translateService(value: unknown, path: FieldPath, reader: FieldReader): TranslatedService | undefined {
   if (!isMapping(value)) return reader.fail(path, `expected an object with Name, Port …, got ${shown(value)}`);
   const service = new ConsulFields(value);
+  // A whole service in the field `Service` may have checks.
+  const allowed = reader.isFile || isMapping(service.get('Service')) ? known : knownInRequests;
   // Consul's name for a service without a kind.
-  service.refuse(path, reader, known, service.get('Kind') === 'typical' ? unsupportedFields : unsupported);
+  service.refuse(path, reader, allowed, service.get('Kind') === 'typical' ? unsupportedFields : unsupported);
   warnOfService({ fields: service, path, reader });
   const id = service.get('ID') ?? service.get('Name');
   const checks = translateChecks(service, path, reader, String(id));
@@ -73,7 +85,7 @@ export function translateService(value: unknown, path: FieldPath, reader: FieldR
       tagged_addresses: taggedAddresses(service.get('TaggedAddresses')),
       enable_tag_override: service.typed('EnableTagOverride'),
       drop_expired: service.typed('DropExpired'),
-      ...localityIn(service),
+      ...localityIn(service, path, reader),
       checks: checks.map(({ fields }) => fields),
     }),
     checks,
@@ -146,6 +158,10 @@ function translateChecks(
     reader.isFile && Array.isArray(single)
       ? single.map((value: unknown, index) => ({ at: [...singlePath, index], value }))
       : [{ at: singlePath, value: single }];
+  if (reader.isYaml) {
+    for (const name of ['Check', 'Checks']) if (service.isBlank(name)) reader.noValue([...path, service.written(name)]);
+  }
+  for (const { at, value } of singles) if (isEmpty(value)) vetEmptyCheck(value, at, reader);
   const given = [
     ...singles.filter(({ value }) => value !== undefined && !isEmpty(value)),
     ...list.map((value: unknown, index) => ({ at: [...listPath, index], value })),

@@ -14,6 +14,7 @@ import type { CheckDefinition } from '../checks/check-definition.ts';
 import type { AddedCheck } from './consul-file.ts';
 import { noEffect, type Problem } from './field-reader.ts';
 import { type FileDefinitions, firstOf, type ParsedDefinitions, parseDefinitions } from './parse-definitions.ts';
+import { isPortCheck } from './port-check.ts';
 import { type DefinitionDefaults, definitionLimits, type ServiceDefinition } from './service-definition.ts';
 
 /** The result of reading one file. */
@@ -229,13 +230,12 @@ export class DefinitionFiles {
     return { services: [...services.values()], nodeChecks };
   }
 
-  /** Without evidence, a check changes nothing, so these keep their last status. */
   #idleScripts(checks: readonly SourcedCheck[]): readonly Problem[] {
     if (this.#options.runsScripts) return [];
     return checks
       .filter(({ definition }) => definition.target.kind === 'script')
       .map(({ definition: { id }, source }) =>
-        wholeFile(source, `the check "${id}" does not run and keeps its status: it needs --enable-local-script-checks`),
+        wholeFile(source, `the check "${id}" does not run and is critical: it needs --enable-local-script-checks`),
       );
   }
 }
@@ -253,7 +253,8 @@ function addChecks(
   const lacking: string[] = [];
   for (const { definition: check, serviceId } of added) {
     const service = services.get(serviceId);
-    const { checks = [] } = service?.definition ?? {};
+    // The check of the port is only for a service that has no other.
+    const checks = service?.definition.checks.filter((each) => !isPortCheck(each)) ?? [];
     const ignored = (why: string): void => {
       problems.push(wholeFile(source, `the check "${check.id}" is ignored: ${why}`));
       if (!checks.some(({ target }) => isDeepStrictEqual(target, check.target))) lacking.push(serviceId);

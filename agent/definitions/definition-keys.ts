@@ -49,7 +49,7 @@ export const serviceKeys = {
   },
   protocol: {
     example: 'http',
-    default: '`tcp`',
+    default: '[`http` with an HTTP check](#the-protocol), or else `tcp`',
     help: '`tcp`, `udp`, or an application protocol such as `http`, which counts as TCP in DNS',
   },
   tags: {
@@ -89,8 +89,8 @@ export const serviceKeys = {
   },
   checks: {
     example: '[{ http: /healthz }]',
-    default: 'none',
-    help: `health checks, at most ${definitionLimits.checksPerService}; without one, the instance is always passing`,
+    default: 'a check of the TCP port; with an `address`, none',
+    help: `health checks, at most ${definitionLimits.checksPerService}; with \`[]\`, the instance is always passing`,
   },
 } as const satisfies Record<string, DefinitionKey>;
 

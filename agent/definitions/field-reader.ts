@@ -83,8 +83,8 @@ export interface FieldReaderOptions {
    * effect.
    */
   readonly wasAccepted?: boolean;
-  /** Collects the unknown fields, which then are no problems. */
-  readonly unknownFields?: Problem[];
+  /** In YAML, a text that was cut after a key is valid, and the key is null. */
+  readonly isYaml?: boolean;
   /** Only for files: collects the fields that have no effect. */
   readonly warnings?: Problem[];
   /** The same for requests. */
@@ -115,6 +115,10 @@ export class FieldReader {
 
   get wasAccepted(): boolean {
     return this.#options.wasAccepted === true;
+  }
+
+  get isYaml(): boolean {
+    return this.#options.isYaml === true;
   }
 
   /** Files have more spellings than requests. */
@@ -181,10 +185,14 @@ export class FieldReader {
   unknownField(path: FieldPath, keys: readonly string[]): undefined {
     if (this.#options.wasAccepted) return undefined;
     const near = this.problems.length < hintsMax ? nearestName(String(path.at(-1)), keys) : undefined;
-    const { unknownFields } = this.#options;
-    const reader = unknownFields === undefined ? this : new FieldReader(this.#source, {}, unknownFields);
-    reader.#originOf = this.#originOf;
-    return reader.fail(path, near === undefined ? 'unknown field' : `unknown field; did you mean ${near}?`);
+    return this.fail(path, near === undefined ? 'unknown field' : `unknown field; did you mean ${near}?`);
+  }
+
+  /** For a key whose missing value would leave an instance without a check. */
+  noValue(path: FieldPath): undefined {
+    if (this.#options.wasAccepted) return undefined;
+    const isList = /^checks$/i.test(String(path.at(-1)));
+    return this.fail(path, `has no value; ${isList ? 'write [] if there are none' : 'give it one, or remove it'}`);
   }
 
   list(value: unknown, path: FieldPath, countMax: number): readonly unknown[] | undefined {

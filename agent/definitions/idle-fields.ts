@@ -30,25 +30,14 @@ export function warnOf(
   for (const name of names) if (isSet(fields.get(name))) reader.warn([...path, fields.written(name)], why);
 }
 
-/** Warns of the fields that are set and are not among `used`. */
-export function warnOfOthers(placed: PlacedFields, used: readonly string[]): void {
-  warnOf(placed, placed.fields.others(used));
-}
-
 export function warnOfLocality(placed: PlacedFields): void {
-  const { fields, path, reader } = placed;
-  const value = fields.get('Locality');
-  if (!isMapping(value)) warnOf(placed, ['Locality'], 'expected an object with Region and Zone');
-  else
-    warnOfOthers({ fields: new ConsulFields(value), path: [...path, fields.written('Locality')], reader }, [
-      'Region',
-      'Zone',
-    ]);
+  if (!isMapping(placed.fields.get('Locality')))
+    warnOf(placed, ['Locality'], 'expected an object with Region and Zone');
 }
 
 export function warnOfService(placed: PlacedFields): void {
   const { fields, path, reader } = placed;
-  warnOf(placed, ['Token']);
+  warnOf(placed, ['Token', 'AI', 'PeerName']);
   warnOfLocality(placed);
   // An empty sidecar asks for one with all defaults. A client sends null for none, but in a file
   // that is a name without a value.

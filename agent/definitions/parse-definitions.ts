@@ -100,8 +100,9 @@ function readDocuments(
   const problems: Problem[] = [];
   const warnings: Problem[] = [];
   const ids = new Set<string>();
+  const isYaml = !/\.(?:json|hcl)$/i.test(source);
   const files = documents.map(({ tree, value }): FileDefinitions => {
-    const options = { lineOf: lineOf.bind(undefined, tree), wasAccepted, warnings };
+    const options = { lineOf: lineOf.bind(undefined, tree), wasAccepted, warnings, isYaml };
     const reader = new FieldReader(source, options, problems);
     const file = readFile(value, reader, defaults);
     const services = file.services.filter(
@@ -149,7 +150,10 @@ function readOwnFile(value: unknown, reader: FieldReader, defaults: DefinitionDe
   return { services, incomplete: isUnknown ? mentionedServices(JSON.stringify(value)) : [] };
 }
 
-/** `tags:` without a value is the same as no `tags`. In `meta` and `headers`, it is empty text. */
+/**
+ * `tags:` without a value is the same as no `tags`, but the key stays for read-service.ts to see. In
+ * `meta` and `headers`, it is empty text.
+ */
 function withoutEmptyFields(value: unknown, parent = ''): unknown {
   if (Array.isArray(value)) return value.map((each) => withoutEmptyFields(each));
   if (!isMapping(value)) return value;

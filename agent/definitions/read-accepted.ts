@@ -1,5 +1,5 @@
 // Reads a service that the agent has accepted before, perhaps in a newer version. What this version
-// cannot read costs only itself: a check keeps its last status, any other field gets its default.
+// cannot read costs only itself: a check is critical, any other field gets its default.
 
 import { isMapping } from '../../common/runtime/parsed-values.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
@@ -21,7 +21,7 @@ export function readAccepted(
   const essential = Object.fromEntries(Object.entries(value).filter(([name]) => essentialFields.includes(name)));
   const isReadable = (fields: object): boolean => read({ ...essential, ...fields }, reader.trial()) !== undefined;
   if (!isReadable({})) return read(value, reader);
-  const { checks = [], ...others } = value;
+  const { checks, ...others } = value;
   const fields = Object.entries(others).filter(([name, content]) => {
     if (isReadable({ [name]: content })) return true;
     reader.fail([...path, name], 'this version of the agent cannot read it, and uses the default');
@@ -34,15 +34,18 @@ export function readAccepted(
       readable.push(check);
       continue;
     }
-    reader.fail([...path, 'checks', index], 'this version of the agent cannot run the check, which keeps its status');
+    reader.fail([...path, 'checks', index], 'this version of the agent cannot run the check, which is critical');
     idle.push(idleCheck(check, index));
   }
-  const known = read({ ...Object.fromEntries(fields), checks: readable }, reader.trial());
-  const definition = known ?? read(essential, reader.trial());
+  const known = read(
+    { ...Object.fromEntries(fields), checks: checks === undefined ? undefined : readable },
+    reader.trial(),
+  );
+  const definition = known ?? read({ ...essential, checks: [] }, reader.trial());
   return definition && { ...definition, checks: [...definition.checks, ...idle] };
 }
 
-/** Without evidence, it must not cost the service. */
+/** Stands for a check that cannot be read. The service stays registered, but is not available. */
 export function idleCheck(check: unknown, index: number): CheckDefinition {
   const { id, name, tag } = isMapping(check) ? check : {};
   const { aliasIntervalMs: _, scriptTimeoutMs: __, ...schedule } = checkDefaults;
@@ -51,7 +54,7 @@ export function idleCheck(check: unknown, index: number): CheckDefinition {
     name: typeof name === 'string' ? name : 'Unknown check',
     notes: '',
     target: { kind: 'unknown' },
-    schedule: { ...schedule, initialStatus: typeof tag === 'string' ? 'critical' : 'passing' },
+    schedule: { ...schedule, initialStatus: 'critical' },
     ...(typeof tag === 'string' ? { tag } : {}),
   };
 }

@@ -15,15 +15,17 @@ import {
 } from '../../registry/records/instances/instance.ts';
 import { parseAddress } from '../../registry/records/instances/instance-value.ts';
 import { type Locality, locality, zoneProblem } from '../../registry/records/instances/locality.ts';
+import { httpPorts } from '../../registry/records/instances/named-ports.ts';
 import { dnsLabel, labelProblem, serviceOctetsMax } from '../../registry/records/names/dns-label.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
 import { ConsulFields } from './consul-fields.ts';
 import { serviceKeys } from './definition-keys.ts';
 import { type FieldPath, type FieldReader, shown } from './field-reader.ts';
+import { asPortCheck, impliedChecks } from './port-check.ts';
 import { readAccepted } from './read-accepted.ts';
 import { type CheckContext, readCheck, readTag } from './read-check.ts';
 import { readPorts } from './read-ports.ts';
-import { hasDefaultTcp } from './recovered-fields.ts';
+import { hasDefaultTcp, isRecoveredCheck } from './recovered-fields.ts';
 import {
   type DefinitionDefaults,
   type DefinitionFields,
@@ -33,7 +35,7 @@ import {
 
 const serviceFields = Object.keys(serviceKeys);
 /** The fields of registrations over the API. */
-const lenientFields = [...serviceFields, 'warning_weight', 'tagged_addresses', 'enable_tag_override'];
+const lenientFields = [...serviceFields, 'warning_weight', 'tagged_addresses', 'enable_tag_override', 'http_ports'];
 
 const uint16 = { min: 0, max: 65535 };
 
@@ -73,6 +75,11 @@ function readFaultless(
     fields.id === undefined
       ? dnsLabel([defaults.node, service, ...(port === 0 ? [] : [port])].join('-'))
       : readAnyName(fields.id, at('id'), reader);
+  const isImplied = !lenient && fields.checks === undefined && address === '';
+  const implied = isImplied ? impliedChecks({ port, ...listening }) : undefined;
+  // A text that was cut, or a template with an empty loop, must not take a check away.
+  const needed = isImplied && port === 0 ? ['checks', 'port', 'ports'] : ['checks'];
+  for (const key of lenient ? [] : needed) if (key in fields && fields[key] === undefined) reader.noValue(at(key));
   const rest = {
     ...(lenient && address && fields.address !== address ? { givenAddress: String(fields.address) } : {}),
     ...listening,
@@ -81,13 +88,14 @@ function readFaultless(
     weight: number('weight'),
     warningWeight: number('warning_weight'),
     priority: number('priority'),
-    checks: readChecks(fields.checks, at('checks'), reader, {
+    checks: readChecks(implied ?? fields.checks, at('checks'), reader, {
       servicePort: port ?? 1,
       scriptChecks: defaults.scriptChecks,
       hasFixedTimeout: lenient,
       // Consul's default.
       ...(lenient ? { defaultName: `Service '${service}' check` } : {}),
-    }),
+    }).map((check) => (implied !== undefined || isRecoveredCheck(fields, check) ? asPortCheck(check) : check)),
+    ...httpPorts({ httpPorts: fields.http_ports }),
     ...(lenient ? { hasAgentWideCheckIds: true as const } : {}),
     ...(readFlag(fields.drop_expired, at('drop_expired'), reader) ? { dropExpired: true as const } : {}),
     ...readLocality(fields, at, reader),

@@ -6,11 +6,11 @@ import type { CheckStatus } from '../../registry/records/instances/instance.ts';
 import { withoutUndefined } from '../definitions/consul-fields.ts';
 import type { ContainerHealth, HostBinding } from './inspected-container.ts';
 
-const targets = ['http', 'https', 'tcp', 'grpc', 'ttl'] as const;
+export const checkTargets = ['http', 'https', 'tcp', 'grpc', 'ttl'] as const;
 
 /** Settings of checks, as service-settings.ts names them. */
 export const checkSettings = [
-  ...targets.map((target) => `check_${target}`),
+  ...checkTargets.map((target) => `check_${target}`),
   'check_interval',
   'check_timeout',
   'check_initial_status',
@@ -38,7 +38,7 @@ type Settings = ReadonlyMap<string, string>;
 export function checkFields(settings: Settings, place: CheckEndpoint): Record<string, unknown> | undefined {
   const setting = (name: (typeof checkSettings)[number]): string | undefined => settings.get(name) || undefined;
   const flag = (name: (typeof checkSettings)[number]): true | undefined => flagOf(setting(name));
-  const kind = targets.find((target) => setting(`check_${target}`) !== undefined);
+  const kind = checkTargets.find((target) => setting(`check_${target}`) !== undefined);
   if (kind === undefined) return undefined;
   const value = setting(`check_${kind}`)!;
   const common = {
@@ -69,7 +69,7 @@ export function checkFields(settings: Settings, place: CheckEndpoint): Record<st
 
 /** The settings for checks that the check of `checkFields` does not use. */
 export function idleCheckSettings(settings: Settings): readonly string[] {
-  const kind = targets.find((target) => settings.get(`check_${target}`));
+  const kind = checkTargets.find((target) => settings.get(`check_${target}`));
   const hasTls = kind === 'https' || (kind === 'grpc' && flagOf(settings.get('check_grpc_use_tls')));
   const used = [
     ...(kind === undefined ? [] : [kind, `${kind}_method`, `${kind}_use_tls`, 'initial_status', 'deregister_after']),

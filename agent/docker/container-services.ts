@@ -7,14 +7,23 @@
 import { isIP } from 'node:net';
 import { isLoopback } from '../../common/config/host-port.ts';
 import { dnsLabel } from '../../registry/records/names/dns-label.ts';
+import type { CheckDefinition } from '../checks/check-definition.ts';
 import type { SourcedService } from '../definitions/definition-files.ts';
 import { type FieldPath, FieldReader, formatProblem } from '../definitions/field-reader.ts';
+import { idleCheck } from '../definitions/read-accepted.ts';
 import { protocolRule } from '../definitions/read-ports.ts';
 import { readService } from '../definitions/read-service.ts';
-import { type CheckEndpoint, checkFields, flagOf, healthCheckFields, idleCheckSettings } from './container-checks.ts';
+import {
+  type CheckEndpoint,
+  checkFields,
+  checkTargets,
+  flagOf,
+  healthCheckFields,
+  idleCheckSettings,
+} from './container-checks.ts';
 import type { ContainerPort, InspectedContainer } from './inspected-container.ts';
 import { hasPassword, publicTags } from './private-variables.ts';
-import { ownSettings, type ServiceSettings, serviceSettings, splitTags } from './service-settings.ts';
+import { ownSettings, type ServiceSettings, scriptSettings, serviceSettings, splitTags } from './service-settings.ts';
 
 export interface ContainerRules {
   readonly node: string;
@@ -74,7 +83,11 @@ export function containerServices(container: InspectedContainer, rules: Containe
     ];
     const definition = readService(fields, [], reader.translated(origin), { node: rules.node, lenientNames: true });
     if (definition !== undefined && hasSuffix) suffixed.set(port.port, name);
-    return definition === undefined ? [] : { source, definition };
+    if (definition === undefined) return [];
+    const skipped = container.health === undefined ? skippedCheck(settings, definition.id) : undefined;
+    if (skipped === undefined) return { source, definition };
+    notes.add(`${source}: ${service} is critical: ${skipped.notes}`);
+    return { source, definition: { ...definition, checks: [...definition.checks, skipped] } };
   });
   const withoutEffect = [...container.variables.keys()]
     .filter((name) => /^SERVICE_(\d+_)?CHECK_(SCRIPT|CMD)$/i.test(name))
@@ -86,6 +99,24 @@ export function containerServices(container: InspectedContainer, rules: Containe
   const ofNoPort = services.length === 0 ? [] : settingsOfNoPort(container).map((note) => `${source}: ${note}`);
   const failures = new Set(reader.problems.map(formatProblem));
   return { services, suffixed, problems: [...failures, ...withoutEffect, ...withheld, ...notes, ...ofNoPort] };
+}
+
+/**
+ * A check that stays critical, for a setting that asks for one which the agent does not run. As in
+ * registrator, an HTTP check takes precedence over a script. Any check does over a mistyped setting.
+ */
+function skippedCheck({ values, written }: ServiceSettings, serviceId: string): CheckDefinition | undefined {
+  if (values.get('check_http') || values.get('check_https')) return undefined;
+  const hasCheck = checkTargets.some((target) => values.get(`check_${target}`));
+  const name = [...values.keys()].find(
+    (each) =>
+      values.get(each) &&
+      (scriptSettings.includes(each) || (!hasCheck && each.startsWith('check_') && !ownSettings.has(each))),
+  );
+  if (name === undefined) return undefined;
+  const reason = `the agent cannot run the check in ${written.get(name)!.slice(0, shownLengthMax)}`;
+  const check = idleCheck({ id: `service:${serviceId}:skipped`.slice(0, 255), name: 'Check that cannot run' }, 0);
+  return { ...check, notes: reason, target: { kind: 'unknown', reason } };
 }
 
 /** What is left out of the settings of a port, and why. */

@@ -5,6 +5,7 @@ import { UsageError } from '../../common/runtime/role.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { dnsLabel } from '../../registry/records/names/dns-label.ts';
 import { type FieldPath, FieldReader, shown } from '../definitions/field-reader.ts';
+import { asPortCheck, usesTcp } from '../definitions/port-check.ts';
 import { readService } from '../definitions/read-service.ts';
 import type { DefinitionDefaults, ServiceDefinition } from '../definitions/service-definition.ts';
 
@@ -49,8 +50,7 @@ export function unportedId({ port, service }: RunFlags, { mark, node }: RunDefau
 export function runDefinition(flags: RunFlags, defaults: RunDefaults): ServiceDefinition {
   const id = flags.id || unportedId(flags, defaults);
   const port = flags.port || undefined;
-  const isUdp = flags.protocol?.toLowerCase() === 'udp';
-  const check = checkTarget(flags.check || (isUdp ? 'none' : ''), port);
+  const check = checkTarget(flags.check || (usesTcp(flags.protocol) ? '' : 'none'), port);
   const timing = {
     interval: formatDuration(flags.interval),
     ...(flags.timeout === undefined ? {} : { timeout: formatDuration(flags.timeout) }),
@@ -74,7 +74,8 @@ export function runDefinition(flags: RunFlags, defaults: RunDefaults): ServiceDe
   const definition = readService(fields, [], reader, defaults);
   const problem = reader.problems[0];
   if (problem !== undefined) throw new UsageError(`${problem.field}: ${problem.message}`);
-  return definition!;
+  const isOfPort = flags.check === '' || flags.check === 'tcp';
+  return isOfPort ? { ...definition!, checks: definition!.checks.map(asPortCheck) } : definition!;
 }
 
 function readPair(text: string): [string, string] {

@@ -8,15 +8,14 @@ import type { Revisions } from '../../registry/catalog/selection.ts';
 import { givenNameOf, type Instance } from '../../registry/records/instances/instance.ts';
 import { instanceKey, nodeKey } from '../../registry/records/layouts/key-layout.ts';
 import { ConsulFields, isUnused } from '../definitions/consul-fields.ts';
-import { requestSource } from '../definitions/consul-registration.ts';
-import { FieldReader, type Problem } from '../definitions/field-reader.ts';
-import { warnOf, warnOfOthers } from '../definitions/idle-fields.ts';
+import type { FieldReader, Problem } from '../definitions/field-reader.ts';
+import { warnOf } from '../definitions/idle-fields.ts';
 import type { Caller } from '../requests/caller.ts';
 import { nodeChecks, nodeEntry, serviceChecks, serviceEntry } from '../requests/catalog-shapes.ts';
 import { changeNeeds, namedNeeds, removalNeeds } from './change-needs.ts';
 import { type ExternalNode, type ExternalRemoval, withoutRemoved, withRegistration } from './external-node.ts';
 import { readBody, setByAgent } from './external-nodes.ts';
-import { readExternalRegistration, readExternalRemoval, scopeFields } from './read-external.ts';
+import { readExternalRegistration, readExternalRemoval, scopeFields, vetEntry } from './read-external.ts';
 import { changeOf, type StoredNode } from './stored-node.ts';
 
 export const catalogKinds = ['Node', 'Service', 'Check'] as const;
@@ -28,6 +27,7 @@ export interface CatalogOperation {
 }
 
 const nodeFields = ['ID', 'Address', 'TaggedAddresses', 'Meta'];
+const knownOfNode = [...nodeFields, ...scopeFields, 'Node', 'Datacenter', 'Locality', 'CreateIndex', 'ModifyIndex'];
 
 type Entry = Readonly<Record<string, unknown>>;
 
@@ -85,7 +85,7 @@ export class CatalogDraft {
     const verb = String(fields.get('Verb') ?? '');
     const node = this.#nodes.get(name.toLowerCase())!;
     const removal = removalIn(operation);
-    this.#noteIgnored(operation, target, verb === 'set' || verb === 'cas');
+    this.#vet(operation, target, verb === 'set' || verb === 'cas');
     const what = `${kind.toLowerCase()} ${JSON.stringify(id)}`;
     const found = entryIn(node, { kind, id, revision: 0, datacenter });
     if (/cas$/.test(verb) && Number(found?.ModifyIndex ?? 0) !== Number(target.get('ModifyIndex') ?? 0)) {
@@ -125,16 +125,21 @@ export class CatalogDraft {
     return (revision) => entryIn({ before, after }, { kind, id, revision, datacenter });
   }
 
-  /** A registration has the service or the check as it is, and its reader warns of the rest. */
-  #noteIgnored({ kind, fields }: CatalogOperation, target: ConsulFields, isRegistration: boolean): void {
-    const reader = new FieldReader(requestSource, { ignored: this.ignored });
-    warnOfOthers({ fields, path: [], reader }, ['Verb', 'Node', kind]);
-    const placed = { fields: target, path: [kind], reader };
-    if (!isRegistration) warnOf(placed, scopeFields);
-    else if (kind === 'Node') {
-      const ofHere = target.get('Datacenter') === this.#datacenter ? ['Datacenter'] : [];
-      warnOfOthers(placed, [...nodeFields, ...ofHere, 'Node', 'CreateIndex', 'ModifyIndex']);
-    }
+  /** Throws a Refusal for unknown fields. A registration has the service or the check as it is, and its reader does the rest. */
+  #vet({ kind, fields }: CatalogOperation, target: ConsulFields, isRegistration: boolean): void {
+    const vet = (_: unknown, reader: FieldReader): true | undefined => {
+      fields.refuse([], reader, ['Verb', 'Node', kind], []);
+      if (kind === 'Node') target.refuse([kind], reader, knownOfNode, []);
+      else if (!isRegistration) vetEntry(kind, fields.get(kind), [kind], reader);
+      const placed = { fields: target, path: [kind], reader };
+      if (!isRegistration) warnOf(placed, scopeFields);
+      else if (kind === 'Node') {
+        const ofOther = target.get('Datacenter') === this.#datacenter ? [] : ['Datacenter'];
+        warnOf(placed, [...scopeFields, 'Locality', ...ofOther]);
+      }
+      return reader.problems.length === 0 || undefined;
+    };
+    readBody(undefined, vet, this.ignored);
   }
 
   /** What writes the changes, unless others have changed the same. */

@@ -17,7 +17,7 @@ import { namedPorts } from '../../registry/records/instances/named-ports.ts';
 import type { Node, ExternalNode as NodeDetails } from '../../registry/records/nodes/node.ts';
 import { knownStatus } from '../definitions/consul-check.ts';
 import { ConsulFields, isUnused, saysNothing } from '../definitions/consul-fields.ts';
-import { localityIn, translateService } from '../definitions/consul-service.ts';
+import { localityIn, serviceFieldNames, translateService, weightFields } from '../definitions/consul-service.ts';
 import { type FieldPath, type FieldReader, shown } from '../definitions/field-reader.ts';
 import { warnOf, warnOfLocality } from '../definitions/idle-fields.ts';
 import { readLocality, readMeta, readService } from '../definitions/read-service.ts';
@@ -29,11 +29,16 @@ export const scopeFields = ['Namespace', 'Partition', 'PeerName'];
 const idleFields = [...scopeFields, 'Token', 'WriteRequest'];
 const envelope = ['Datacenter', 'Locality', ...idleFields];
 const registrationFields = ['ID', 'Node', 'Address', 'TaggedAddresses', 'NodeMeta', 'Service', 'Check', 'Checks'];
-const known = [...registrationFields, 'SkipNodeUpdate', ...envelope];
+const known = [...registrationFields, 'SkipNodeUpdate', 'CreateIndex', 'ModifyIndex', ...envelope];
 /** Go's client sends a whole catalog entry, of which we use a part. */
 const entryFields = ['service', 'createindex', 'modifyindex', 'contenthash', 'peername', 'datacenter', 'name'];
 const checkFields = ['Node', 'CheckID', 'Name', 'Notes', 'Status', 'Output', 'ServiceID', 'ServiceName', 'ServiceTags'];
 const checkDetails = ['Type', 'Interval', 'Timeout', 'ExposedPort', 'Definition', 'CreateIndex', 'ModifyIndex'];
+
+const entryFieldsOf = {
+  Service: serviceFieldNames,
+  Check: [...checkFields, ...checkDetails, ...envelope],
+};
 
 const name = { lengthMax: nameCharsMax, pattern: /^[^\p{Cc}/~]+$/u, expected: 'a name without "/" and "~"' };
 const text = { lengthMax: definitionLimits.textLength, expected: 'text' };
@@ -57,6 +62,9 @@ export function readExternalRegistration(body: unknown, reader: FieldReader): Ex
     ...(isSet(fields.get('Check')) ? [{ value: fields.get('Check'), at: [fields.written('Check')] }] : []),
     ...list.map((value, index) => ({ value, at: [fields.written('Checks'), index] })),
   ];
+  for (const kind of ['Service', 'Check'] as const) {
+    if (!isSet(fields.get(kind))) vetEntry(kind, fields.get(kind), [fields.written(kind)], reader);
+  }
   const checks = given.flatMap(({ value, at }) => readExternalCheck(value, at, reader, nodeName) ?? []);
   if (reader.problems.length > 0 || nodeName === undefined) return undefined;
   return { name: nodeName, node, keepsNode, service, checks };
@@ -80,6 +88,11 @@ function isSet(value: unknown): boolean {
   return value !== undefined && !(isMapping(value) && saysNothing(value));
 }
 
+/** Refuses the fields of a service or check that Consul does not know, also if nothing else is read of it. */
+export function vetEntry(kind: 'Service' | 'Check', value: unknown, path: FieldPath, reader: FieldReader): void {
+  new ConsulFields(value).refuse(path, reader, entryFieldsOf[kind], []);
+}
+
 function readNodeName(fields: ConsulFields, reader: FieldReader): string | undefined {
   const path = [fields.written('Node')];
   const value = fields.get('Node');
@@ -101,7 +114,7 @@ function readNode(fields: ConsulFields, nodeName = '', reader: FieldReader): Nod
     ...(tagged === undefined ? {} : { taggedAddresses: readMeta(tagged, [fields.written('TaggedAddresses')], reader) }),
   };
   const meta = readMeta(fields.get('NodeMeta'), [fields.written('NodeMeta')], reader);
-  const place = readLocality(localityIn(fields), () => [fields.written('Locality')], reader);
+  const place = readLocality(localityIn(fields, [], reader), () => [fields.written('Locality')], reader);
   const given = address === parsed.address ? {} : { givenAddress: address };
   return { name: nodeName, address: parsed.address, ...given, meta, external, ...place };
 }
@@ -119,10 +132,16 @@ function readExternalService(fields: ConsulFields, reader: FieldReader): Instanc
   const nameField = entry.written('Service');
   const placed = { fields: entry, path, reader };
   warnOf(placed, ['PeerName']);
-  warnOf(placed, ['Check', 'Checks'], 'no agent runs checks there; report their status in the Checks of the request');
+  for (const field of ['Check', 'Checks'].filter((each) => !isUnused(entry.get(each)))) {
+    const why = 'no agent runs checks there; report their status in the Checks of the request';
+    reader.fail([...path, entry.written(field)], why);
+  }
   warnOf(placed, ['DropExpired'], 'it has no lease');
   if (entry.get('Name') !== entry.get('Service')) warnOf(placed, ['Name'], 'the name is in the field Service');
   // The entry calls the name `Service`, and Go's client sends weights of 0 if there are none.
+  if (isUnused(entry.get('Weights'))) {
+    new ConsulFields(entry.get('Weights')).refuse([...path, entry.written('Weights')], reader, weightFields, []);
+  }
   const like = Object.entries(isMapping(value) ? value : {}).filter(([field, content]) => {
     const name = field.toLowerCase();
     return !entryFields.includes(name) && !(name === 'weights' && isUnused(content));
@@ -157,7 +176,7 @@ function readExternalService(fields: ConsulFields, reader: FieldReader): Instanc
 function readExternalCheck(value: unknown, path: FieldPath, reader: FieldReader, nodeName = '') {
   const fields = new ConsulFields(value);
   if (!isMapping(value)) return reader.fail(path, `expected an object with CheckID, Status …, got ${shown(value)}`);
-  fields.refuse(path, reader, [...checkFields, ...checkDetails, ...envelope], []);
+  fields.refuse(path, reader, entryFieldsOf.Check, []);
   warnOf({ fields, path, reader }, [...idleFields, 'Locality', 'ExposedPort']);
   const read = (field: string, otherwise = ''): string => {
     const content = fields.get(field);

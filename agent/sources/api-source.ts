@@ -22,8 +22,6 @@ import { checkName } from '../store/check-states.ts';
 import { entryKey, type RegistrationStore } from '../store/registration-store.ts';
 import { checkNeeds, type LocalState, type Permit, registrationNeeds, stateOf, subjectNeeds } from './local-needs.ts';
 
-const unknownLoggedMax = 5;
-
 export interface ApiSourceOptions {
   readonly table: ServiceTable;
   readonly store: Pick<RegistrationStore, 'set' | 'isUnsaved'>;
@@ -136,28 +134,13 @@ export class ApiSource {
     await saved(this.#table.submit(subject, { kind: 'maintenance', reason }));
   }
 
-  #register({
-    definition,
-    fields,
-    ignored,
-    problems,
-    requestedChecks,
-    unknown = [],
-  }: ConsulRegistration): Promise<void> {
-    const { log } = this.#options;
+  #register({ definition, fields, ignored, problems, requestedChecks }: ConsulRegistration): Promise<void> {
     if (definition === undefined) throw refused(problems);
     const { id } = definition;
     const isNew = this.#table.row(id).api === undefined;
     const saving = this.#table.submit(id, { kind: 'register', api: { fields, definition }, renews: requestedChecks });
     if (isNew) this.#warnOfNames(definition);
     this.#ignored.log({ service: id }, ignored);
-    if (unknown.length > 0) {
-      const named = unknown
-        .slice(0, unknownLoggedMax)
-        .map(({ field, message }) => `${field.slice(0, 100)}: ${message}`);
-      const details = { service: id, count: unknown.length, fields: named.join(', ') };
-      log.warn('ignoring unknown fields of a registration', details);
-    }
     return saved(saving);
   }
 

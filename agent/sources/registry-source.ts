@@ -14,7 +14,9 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
 import type { AgentMemory } from '../publish/agent-memory.ts';
 import { HeldInstances, inheritedInstances, type LastAgent, previousInstances } from '../publish/previous-records.ts';
+import { nodeSubject } from '../state/maintenance.ts';
 import { recoveredEntries, restore } from '../state/restore.ts';
+import { chosenChecks } from '../state/row.ts';
 import type { ServiceTable } from '../state/service-table.ts';
 import type { RegistrationStore } from '../store/registration-store.ts';
 import type { FileSource } from './file-source.ts';
@@ -95,6 +97,7 @@ export async function recoverRegistrations(options: RecoveryOptions): Promise<Re
       leaseTtlMs,
       udpPorts: options.udpPorts(),
       nowMs: options.clock.wallMs(),
+      nodeCheckIds: new Set(chosenChecks(table.row(nodeSubject)).map(({ id }) => id)),
     };
     const entries = found
       .flatMap((instance) => recoveredEntries(instance, table.row(instance.id), losses))

@@ -6,6 +6,7 @@ import * as v from 'valibot';
 import * as field from '../../common/records/fields.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { parseJson } from '../../common/runtime/json-in.ts';
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
 import { FieldReader, formatProblem } from '../definitions/field-reader.ts';
 import { readNodeCheck } from '../definitions/read-node-check.ts';
@@ -14,6 +15,7 @@ import {
   asRegistered,
   type Evidence,
   isGuess,
+  isOfService,
   recoveredFields,
   withoutRecoveredStatus,
 } from '../definitions/recovered-fields.ts';
@@ -84,15 +86,20 @@ export function recoveredEntries(instance: Instance, row: Row, losses: Losses): 
   const older = row.api?.fields;
   if (older !== undefined || chosenService(row) === undefined) {
     const fields = recoveredFields(instance, losses);
-    values.push([entryKey('service', row.id), older === undefined ? fields : withChecksOf(older, fields)]);
+    values.push([entryKey('service', row.id), older === undefined ? fields : withChecksOf(older, fields, instance)]);
   }
   const lost = values.filter(([key]) => losses.isDamaged || losses.changed.has(key));
   return lost.map(([key, value]) => [key, JSON.stringify(value)]);
 }
 
-/** The registry has no checks, so the older ones stay if the service listens at the same place. */
-function withChecksOf(older: DefinitionFields, newer: DefinitionFields): DefinitionFields {
-  if (older.port !== newer.port || (older.address ?? '') !== (newer.address ?? ''))
+/**
+ * The registry has no checks, so the older ones stay if the service listens at the same place, and
+ * if they include each one that did not pass.
+ */
+function withChecksOf(older: DefinitionFields, newer: DefinitionFields, { checks }: Instance): DefinitionFields {
+  const ids = new Set(Array.isArray(older.checks) ? older.checks.filter(isMapping).map(({ id }) => id) : []);
+  const lacksFailing = checks.some((check) => isOfService(check) && check.status !== 'passing' && !ids.has(check.id));
+  if (lacksFailing || older.port !== newer.port || (older.address ?? '') !== (newer.address ?? ''))
     return isGuess(older) ? newer : asRegistered(newer);
   const { recovered: _, ...fields } = newer;
   return { ...fields, checks: older.checks };

@@ -7,6 +7,7 @@ import { atHome, type CheckHome } from '../checks/check-home.ts';
 import type { CheckMemory } from '../checks/check-memory.ts';
 import type { CheckState } from '../checks/check-runner.ts';
 import { type CheckDependencies, type RunningCheck, startCheck } from '../checks/running-check.ts';
+import { isPortCheck } from '../definitions/port-check.ts';
 import type { LocalService } from './local-service.ts';
 import { nodeSubject } from './maintenance.ts';
 
@@ -25,6 +26,9 @@ export interface LocalCheck {
   readonly check: RunningCheck;
   readonly service: LocalService | undefined;
 }
+
+/** The first probe decides, and the first publication waits for that. */
+const unconfirmed: CheckMemory = { status: 'passing', summary: '', output: '', streak: 0, isInDoubt: true };
 
 export class RunningChecks {
   readonly #options: RunningChecksOptions;
@@ -50,11 +54,13 @@ export class RunningChecks {
    * Starts the checks of a service or the node, except those that `before` already runs unchanged,
    * and stops the rest of those. An edited check continues from its previous state, so editing an
    * interval does not remove a healthy service from the answers. The same applies after a restart.
+   * `wasPassing`: the last agent had the service in the answers, perhaps without its port check.
    */
   replace(
     before: { readonly service: LocalService | undefined; readonly checks: readonly RunningCheck[] },
     after: { readonly service: LocalService | undefined; readonly checks: readonly CheckDefinition[] },
     home: CheckHome,
+    wasPassing = false,
   ): readonly RunningCheck[] {
     const { service } = after;
     for (const check of before.checks) {
@@ -68,7 +74,8 @@ export class RunningChecks {
       const older = running.get(definition.id);
       const isSame = older !== undefined && JSON.stringify(older.definition) === JSON.stringify(definition);
       if (isSame) running.delete(definition.id);
-      const check = isSame ? older : this.#start(service?.definition.id ?? nodeSubject, definition, older);
+      const first = wasPassing && isPortCheck(definition) ? unconfirmed : undefined;
+      const check = isSame ? older : this.#start(service?.definition.id ?? nodeSubject, definition, older, first);
       const id = idOf({ check, service });
       this.#byId.set(id, (this.#byId.get(id) ?? new Map()).set(check, { check, service }));
       return check;
@@ -77,10 +84,15 @@ export class RunningChecks {
     return checks;
   }
 
-  #start(rowId: string, definition: CheckDefinition, older: RunningCheck | undefined): RunningCheck {
+  #start(
+    rowId: string,
+    definition: CheckDefinition,
+    older: RunningCheck | undefined,
+    first?: CheckMemory,
+  ): RunningCheck {
     const { log, onMemory, recall, refusalOfCheck } = this.#options;
     const { tag } = definition;
-    const known = older === undefined ? recall?.(rowId, definition) : afterEdit(older, definition);
+    const known = older === undefined ? (recall?.(rowId, definition) ?? first) : afterEdit(older, definition);
     // A tag needs a result of this run for this target: the primary may have changed since any other.
     const past = tag === undefined || hasSameSubject(definition, older?.definition) ? known : undefined;
     const onChange = (state: CheckState, before: CheckState): void => {

@@ -45,6 +45,8 @@ interface Entry {
   row: Row;
   /** The row's chosen service, with its checks. */
   running?: Service | undefined;
+  /** The last agent had it in the answers, and its checks still wait for the address of the host. */
+  wasPassing?: boolean | undefined;
   /** Its key at the last `takeChanges`. An empty row stays until the registrar knows. */
   takenKey?: string | undefined;
 }
@@ -254,15 +256,19 @@ export class ServiceTable {
   #replace(entry: Entry, after: Service | undefined): void {
     const { clock, onChange, onService, recallService } = this.#options;
     const { row, running: before } = entry;
+    const past = before ?? recallService?.(row.id);
+    if (before === undefined) entry.wasPassing = past?.status === 'passing';
     const checks = this.#checks.replace(
       { service: before, checks: before?.checks ?? [] },
       { service: after, checks: after?.definition.checks ?? [] },
       { address: after?.address, port: after?.definition.port ?? 0 },
+      entry.wasPassing,
     );
+    entry.wasPassing &&= after?.address === undefined;
     entry.running = after;
     if (after !== undefined) {
       after.checks = checks;
-      after.changed(clock.wallMs(), before ?? recallService?.(row.id));
+      after.changed(clock.wallMs(), past);
     }
     this.#room.set(row.id, after?.definition);
     this.#sorted = undefined;

@@ -91,9 +91,9 @@ test('files that are added, changed and removed are followed, also on SIGHUP', a
   const configDir = await temporaryDirectory(t);
   const agent = startAgent(t, etcd, ['--config-dir', configDir]);
   const http = await agent.readyUrl();
-  await writeFile(join(configDir, 'a.yaml'), 'service: a\nport: 1\n');
+  await writeFile(join(configDir, 'a.yaml'), 'service: a\nport: 1\nchecks: []\n');
   await holds(etcd, ['a/host-a-a-1 passing']);
-  await writeFile(join(configDir, 'b.yaml'), 'services: [{ service: b, id: b-1, port: 2 }]');
+  await writeFile(join(configDir, 'b.yaml'), 'services: [{ service: b, id: b-1, port: 2, checks: [] }]');
   agent.kill('SIGHUP');
   await holds(etcd, ['a/host-a-a-1 passing', 'b/b-1 passing']);
   await writeFile(join(configDir, 'a.yaml'), 'service: a\nport: x\n');
@@ -114,7 +114,7 @@ test('files that are added, changed and removed are followed, also on SIGHUP', a
 test('a killed agent is forgotten after its TTL; started again, it is back with its API registrations', async (t) => {
   const etcd = await RegistryEtcd.start(t);
   const [configDir, dataDir] = [await temporaryDirectory(t), await temporaryDirectory(t)];
-  await writeFile(join(configDir, 'a.yaml'), 'service: a\nid: a-1\nport: 1\n');
+  await writeFile(join(configDir, 'a.yaml'), 'service: a\nid: a-1\nport: 1\nchecks: []\n');
   const args = ['--config-dir', configDir, '--data-dir', dataDir];
   const first = startAgent(t, etcd, args);
   const http = await first.readyUrl();
@@ -155,8 +155,8 @@ test('an agent that is started again takes its records over without a critical m
 test('an agent that is restarted within its TTL leaves no gap, and no ghost of what was removed meanwhile', async (t) => {
   const etcd = await RegistryEtcd.start(t);
   const [configDir, dataDir] = [await temporaryDirectory(t), await temporaryDirectory(t)];
-  await writeFile(join(configDir, 'a.yaml'), 'service: a\nid: a-1\nport: 1\n');
-  await writeFile(join(configDir, 'b.yaml'), 'service: b\nid: b-1\nport: 1\n');
+  await writeFile(join(configDir, 'a.yaml'), 'service: a\nid: a-1\nport: 1\nchecks: []\n');
+  await writeFile(join(configDir, 'b.yaml'), 'service: b\nid: b-1\nport: 1\nchecks: []\n');
   const args = ['--config-dir', configDir, '--data-dir', dataDir, '--lease-ttl', '60s'];
   const first = startAgent(t, etcd, args);
   await first.readyUrl();
@@ -172,7 +172,7 @@ test('an agent that is restarted within its TTL leaves no gap, and no ghost of w
 test('a cluster that comes back empty is filled again', async (t) => {
   const etcd = await RegistryEtcd.start(t);
   const configDir = await temporaryDirectory(t);
-  await writeFile(join(configDir, 'a.yaml'), 'service: a\nid: a-1\nport: 1\n');
+  await writeFile(join(configDir, 'a.yaml'), 'service: a\nid: a-1\nport: 1\nchecks: []\n');
   const agent = startAgent(t, etcd, ['--config-dir', configDir]);
   await agent.readyUrl();
   await holds(etcd, ['a/a-1 passing']);
@@ -187,7 +187,7 @@ test('an agent that starts before its cluster is ready, says that it is not regi
   const etcd = await RegistryEtcd.start(t);
   await etcd.kill();
   const configDir = await temporaryDirectory(t);
-  await writeFile(join(configDir, 'a.yaml'), 'service: a\nid: a-1\nport: 1\n');
+  await writeFile(join(configDir, 'a.yaml'), 'service: a\nid: a-1\nport: 1\nchecks: []\n');
   const agent = startAgent(t, etcd, ['--config-dir', configDir]);
   const http = await agent.readyUrl();
   const before = await fetch(`${http}/health`);
@@ -204,7 +204,7 @@ test('an agent that starts before its cluster is ready, says that it is not regi
 test('cloned machines with one host name and one definition file have an instance each', async (t) => {
   const etcd = await RegistryEtcd.start(t);
   const configDir = await temporaryDirectory(t);
-  await writeFile(join(configDir, 'web.yaml'), 'service: web\nid: web-1\nport: 80\n');
+  await writeFile(join(configDir, 'web.yaml'), 'service: web\nid: web-1\nport: 80\nchecks: []\n');
   const agents = ['10.0.0.1', '10.0.0.2', '10.0.0.3'].map((address) =>
     startAgent(t, etcd, ['--config-dir', configDir, '--advertise', address]),
   );

@@ -106,8 +106,8 @@ test('an agent that comes back under another name leaves no ghost of the old one
 test('a definition file that was broken while the agent was away keeps its last good services', async (t) => {
   const { etcd, start, holds, heldSince } = await host(t);
   const configDir = await temporaryDirectory(t);
-  await writeFile(join(configDir, 'a.yaml'), 'service: a\nid: a-1\nport: 1\n');
-  await writeFile(join(configDir, 'b.yaml'), 'service: b\nid: b-1\nport: 1\n');
+  await writeFile(join(configDir, 'a.yaml'), 'service: a\nid: a-1\nport: 1\nchecks: []\n');
+  await writeFile(join(configDir, 'b.yaml'), 'service: b\nid: b-1\nport: 1\nchecks: []\n');
   const first = await start('--config-dir', configDir);
   await holds(['a/a-1 passing', 'b/b-1 passing']);
   await ended(first, 'SIGTERM');
@@ -121,7 +121,7 @@ test('a definition file that was broken while the agent was away keeps its last 
   await holds(['b/b-1 passing']);
 });
 
-test('an agent that restarts without its scripts or its definition directory keeps what it had', async (t) => {
+test('an agent that restarts without its definition directory keeps what it had, but needs its scripts', async (t) => {
   const { etcd, start, holds, heldSince } = await host(t);
   const configDir = await temporaryDirectory(t);
   await writeFile(join(configDir, 'a.yaml'), 'service: a\nid: a-1\nport: 1\nchecks: [{ script: "true" }]\n');
@@ -129,14 +129,14 @@ test('an agent that restarts without its scripts or its definition directory kee
   await holds(['a/a-1 passing']);
   await ended(first, 'SIGTERM');
   const before = await etcd.revision();
-  const second = await start('--config-dir', configDir);
-  await settled(second);
-  await ended(second, 'SIGTERM');
   await rm(configDir, { recursive: true });
-  const third = await start('--config-dir', configDir);
-  await settled(third);
+  const second = await start('--config-dir', configDir, '--enable-local-script-checks');
+  await settled(second);
   await heldSince(before, ['a/a-1 passing']);
-  t.regex(third.process.stderr, /ERROR cannot read the definition directory; keeping the services of the last agent/);
+  t.regex(second.process.stderr, /ERROR cannot read the definition directory; keeping the services of the last agent/);
+  await ended(second, 'SIGTERM');
+  await start('--config-dir', configDir);
+  await holds(['a/a-1 critical']);
 });
 
 test('registrations that the data directory has lost are taken over from the registry', async (t) => {

@@ -164,7 +164,7 @@ test('a service whose definition file was removed does not return with those tha
   const { dataDir, start, holds } = await host(t);
   const configDir = await temporaryDirectory(t);
   const definition = join(configDir, 'old.yaml');
-  await writeFile(definition, 'service: old\nid: old\nport: 1\n');
+  await writeFile(definition, 'service: old\nid: old\nport: 1\nchecks: []\n');
   const first = await start('--config-dir', configDir);
   await put(`${first.http}/v1/agent/service/register`, { Name: 'web', Port: 1 });
   await holds(['old/old passing', 'web/web passing']);

@@ -110,7 +110,7 @@ test('a library works at its first use, even if an upgrade has removed the files
   const { port } = server.address() as AddressInfo;
   rmSync(host.copy, { recursive: true });
 
-  writeFileSync(join(host.services, 'web.yaml'), 'service: web\nport: 80\n');
+  writeFileSync(join(host.services, 'web.yaml'), 'service: web\nport: 80\nchecks: []\n');
   await host.resolved('web');
   const filtered = await fetch(`${host.api}/agent/services?filter=Service matches "^w.b"`);
   t.regex(await filtered.text(), /"web"/);

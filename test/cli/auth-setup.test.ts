@@ -131,7 +131,7 @@ async function leastPrivilege(t: ExecutionContext, endpoint: string): Promise<vo
   const definitions = memoryDirectory(t);
   await writeFile(
     join(definitions, 'services.yaml'),
-    'services: [{service: web, port: 80}, {service: cache, port: 81}]',
+    'services: [{service: web, port: 80, checks: []}, {service: cache, port: 81, checks: []}]',
   );
   const agent = spawnRollcall(t, [
     ...['agent', '--endpoints', endpoint, '--http-addr', '127.0.0.1:0', '--node', 'host-a', '--advertise', '10.0.0.1'],

@@ -82,7 +82,7 @@ const hasVoters = (machine: GuideMachine, count: number): Promise<string> =>
 const idOf = (members: string, name: string): string => new RegExp(`^(\\w+), \\w+, ${name},`, 'm').exec(members)![1]!;
 
 function define(host: GuideMachine, service: string): void {
-  writeFileSync(host.local(`/etc/rollcall/services/${service}.yaml`), `service: ${service}\nport: 8080\n`);
+  writeFileSync(host.local(`/etc/rollcall/services/${service}.yaml`), `service: ${service}\nport: 8080\nchecks: []\n`);
 }
 
 const resolves = (client: GuideMachine, service: string, host: GuideMachine): Promise<string> =>

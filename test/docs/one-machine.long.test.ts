@@ -163,8 +163,8 @@ guide('guides/moving-from-consul', {
 
 guide('guides/monitoring', {
   before: [host(), copyOfCa],
-  // compat/secured-scrape gives the configuration to a real Prometheus.
-  adapt: (page) => `${page}
+  // compat/secured-scrape gives the configuration to a real Prometheus. Here, the core node has another address than the host.
+  adapt: (page) => `${page.replace('port: 2379', 'address: 10.0.0.1\nport: 2379')}
 \`\`\`console
 $ rollcall service wait rollcall-host && curl -s http://10.0.0.4:9102/metrics | grep ^rollcall_agent_has_lease
 …rollcall_agent_has_lease 1

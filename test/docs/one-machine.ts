@@ -37,7 +37,7 @@ export const host = (...settings: string[]) =>
 export const server = (port: number) =>
   `node -e 'http.createServer((_, res) => res.end("hello\\n")).listen(${port})' &`;
 export const service = (name: string, port: number, tag = 'v2') =>
-  `echo '{service: ${name}, id: ${name}-1, port: ${port}, tags: [${tag}]}' > /etc/rollcall/services/${name}.yaml
+  `echo '{service: ${name}, id: ${name}-1, port: ${port}, tags: [${tag}], checks: []}' > /etc/rollcall/services/${name}.yaml
   rollcall service wait ${name}`;
 
 /** Turns the `sh` blocks into `console` blocks. */

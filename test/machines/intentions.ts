@@ -111,8 +111,8 @@ export function keepsIntentions(step: Step, { engine, firewall, furtherWays = []
       ip route add ${containerAddress} via ${guestAddress}`);
     await guest.shell(`apt install -y ./rollcall.deb nftables; useradd alice; useradd mallory; useradd db
       echo ROLLCALL_HOST_CALLERS=billing=alice >> /etc/rollcall/rollcall-host.env
-      echo '{service: db, port: 5432}' > /etc/rollcall/services/db.yaml
-      echo '{service: front, port: 80}' > /etc/rollcall/services/front.yaml
+      echo '{service: db, port: 5432, checks: []}' > /etc/rollcall/services/db.yaml
+      echo '{service: front, port: 80, checks: []}' > /etc/rollcall/services/front.yaml
       systemctl enable --now rollcall-guard
       ${firewall}`);
     await site.join();

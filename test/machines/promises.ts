@@ -100,7 +100,7 @@ export function keepsPromises(step: Step, { containers = [], restarts, usesDnsma
   step('the guard runs, and a saved copy of both tables loads again', async (t, site) => {
     const { guest } = site;
     await guest.shell(`systemctl enable --now rollcall-guard
-      echo '{service: db, port: 5432}' > /etc/rollcall/services/db.yaml`);
+      echo '{service: db, port: 5432, checks: []}' > /etc/rollcall/services/db.yaml`);
     await site.admin('service wait db --timeout 50s');
     await site.admin(`intention allow ${outsideAddress} db --timeout 50s`);
     await guest.soon('nft list table inet rollcall_guard');

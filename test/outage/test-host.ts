@@ -31,7 +31,7 @@ export class TestHost {
     t.teardown(() => host.#stopListening());
     for (const service of options.services) host.#servers.set(service, await listening());
     const directory = temporaryDirectory(t);
-    const services = [...host.#servers].map(([service]) => ({ service, port: host.portOf(service) }));
+    const services = [...host.#servers].map(([service]) => ({ service, port: host.portOf(service), checks: [] }));
     await writeFile(join(directory, 'services.json'), JSON.stringify({ services }));
     host.#agent = await startRollcall(t, [
       'agent',

@@ -100,7 +100,7 @@ test('one command installs a fleet, upgrades it under load, and replaces a core 
     await on(
       name,
       `systemd-run --unit=web ${packagedNode} -e '${servers}' && cd /etc/rollcall/services &&
-      printf 'service: web\\nport: 7001\\n' > web.yaml && printf 'service: echo\\nport: 7002\\n' > echo.yaml`,
+      printf 'service: web\\nport: 7001\\nchecks: []\\n' > web.yaml && printf 'service: echo\\nport: 7002\\nchecks: []\\n' > echo.yaml`,
     );
   }
   await on('core-1', 'rollcall put kept yes');

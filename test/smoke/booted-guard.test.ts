@@ -23,7 +23,7 @@ const files = {
     table inet wall { chain input { type filter hook input priority 0; policy drop;
       ct state established,related accept; iif lo accept; tcp dport { 7001, 7002 } accept; }; }\n`,
   'etc/rollcall/services/db.yaml':
-    'service: db\nports: [{ name: sql, port: 7001, default: true }, { name: slow, port: 7002 }]\n',
+    'service: db\nports: [{ name: sql, port: 7001, default: true }, { name: slow, port: 7002 }]\nchecks: []\n',
   // Unlike PostgreSQL, this server does not wait for the network, and it still listens late in a shutdown.
   'etc/systemd/system/slow.service': `[Service]
     ExecStart=${packagedNode} -e "net.createServer((socket) => socket.destroy()).listen(7002)"

@@ -40,7 +40,7 @@ test('a clone leaves its original alone, and the copies of a prepared image join
   await on(core, install('ROLLCALL_INIT=true', 'rollcall-server'));
   const token = await eventually('a token', async () => (await core.run('rollcall join-token create')).stdout || false);
   await on(gold, install(`ROLLCALL_JOIN=${token.trim()}`, 'rollcall-host'));
-  await on(gold, "printf 'service: web\\nport: 80\\n' > /etc/rollcall/services/web.yaml");
+  await on(gold, "printf 'service: web\\nport: 80\\nchecks: []\\n' > /etc/rollcall/services/web.yaml");
   const shows = async (command: string, pattern: RegExp): Promise<void> => {
     let printed = '';
     const isShown = async () => {

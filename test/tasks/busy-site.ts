@@ -145,7 +145,7 @@ export class BusySite {
     let requests: Timer | undefined;
     let departure: Timer | undefined;
     this.work = async () => {
-      const file = { text: JSON.stringify({ service: 'twice', port: 1 }) };
+      const file = { text: JSON.stringify({ service: 'twice', port: 1, checks: [] }) };
       opened.setFiles(new Map(['a.json', 'b.json'].map((name) => [name, file])));
       const registered = opened.agent.registrations.register({ Name: 'web', Port: 80 }, { replacesChecks: true });
       void registered.catch(() => {}); // a full disk is reported to the client, and the service is registered

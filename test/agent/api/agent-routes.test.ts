@@ -128,11 +128,11 @@ test('requests for what only Consul has say what to use instead', async (t) => {
 test('files are stronger than the API, and their services are removed in the file', async (t) => {
   const { ask, file, register } = await serving(t);
   await register({ Name: 'api', ID: 'x', Port: 1 });
-  file('web.yaml', 'service: web\nid: x\nport: 80\n');
+  file('web.yaml', 'service: web\nid: x\nport: 80\nchecks: []\n');
   t.like((await ask('GET', '/v1/agent/service/x')).json, { Service: 'web', Port: 80 });
   const again = await register({ Name: 'api', ID: 'x', Port: 2 });
   t.deepEqual([again.status, again.text], [409, 'ID: "x" is defined in web.yaml']);
-  file('other.yaml', 'service: web\nid: y\nport: 80\n');
+  file('other.yaml', 'service: web\nid: y\nport: 80\nchecks: []\n');
   t.like((await ask('GET', '/v1/agent/service/x')).json, { Service: 'api', Port: 1 }, 'the API registration is back');
   const removed = await ask('PUT', '/v1/agent/service/deregister/y');
   t.deepEqual([removed.status, removed.text], [409, 'service "y" is defined in other.yaml: remove it there']);
@@ -230,7 +230,7 @@ test('health of a service is an HTTP status, by id and by name', async (t) => {
   const { ask, clock, file, probeAnswers } = await serving(t);
   file(
     'web.yaml',
-    'services:\n  - { service: web, id: w1, port: 1, checks: [{ http: /, interval: 1s }] }\n  - { service: web, id: w2, port: 2 }\n',
+    'services:\n  - { service: web, id: w1, port: 1, checks: [{ http: /, interval: 1s }] }\n  - { service: web, id: w2, port: 2, checks: [] }\n',
   );
   const statuses = async (): Promise<readonly number[]> => {
     const paths = ['id/w1', 'id/w2', 'name/web'];

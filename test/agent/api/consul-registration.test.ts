@@ -232,13 +232,29 @@ for (const [title, body, expected] of refused) {
   });
 }
 
-test('unknown fields are reported, but are neither refused nor stored', (t) => {
-  const body = { Name: 'web', Port: 80, Prot: 'x', Check: { TTL: '5s', Intervall: '5s' } };
-  const { definition, fields, problems, unknown } = readConsulRegistration(body, defaults);
-  t.deepEqual(problems, []);
-  t.like(definition, { service: 'web', port: 80 });
-  t.notRegex(JSON.stringify(fields), /Prot|Intervall/);
-  t.deepEqual(unknown?.map(formatProblem), [
+test('a field that no release of Consul knows is refused, at any depth', (t) => {
+  for (const fields of [
+    { HealthCheck: { TTL: '5s' } },
+    { Check: { Htp: '' } },
+    { Checks: [{ TTL: '5s', Statsu: 'critical' }] },
+    { Weights: { Passing: 1, Critical: 0 } },
+    { Locality: { Rack: 'a' } },
+    { TaggedAddresses: { lan: { Adress: '10.0.0.1' } } },
+    { Service: { Check: { TTL: '5s' } } },
+  ]) {
+    t.regex(read({ Name: 'web', ...fields }).problems.join(), /unknown field/, JSON.stringify(fields));
+  }
+  const ofConsul = {
+    Check: {},
+    Checks: null,
+    AI: null,
+    Namespace: '',
+    Service: 'web',
+    ContentHash: 'a',
+    ModifyIndex: 7,
+  };
+  t.deepEqual(read({ Name: 'web', ...ofConsul }).problems, []);
+  t.deepEqual(read({ Name: 'web', Port: 80, Prot: 'x', Check: { TTL: '5s', Intervall: '5s' } }).problems, [
     'request body: Prot: unknown field; did you mean Port?',
     'request body: Check.Intervall: unknown field; did you mean Interval?',
   ]);

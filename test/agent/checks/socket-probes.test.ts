@@ -4,13 +4,14 @@ import { createSocket } from 'node:dgram';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer as createHttp2Server, createSecureServer } from 'node:http2';
 import { createServer as createHttpsServer } from 'node:https';
-import { type AddressInfo, createServer as createTcpServer, type Server } from 'node:net';
+import { type AddressInfo, connect, createServer as createTcpServer, type Server } from 'node:net';
 import grpc from '@grpc/grpc-js';
 import test, { type ExecutionContext } from 'ava';
 import { grpcProbe } from '../../../agent/checks/grpc-probe.ts';
 import { h2PingProbe } from '../../../agent/checks/h2-ping-probe.ts';
 import { httpProbe } from '../../../agent/checks/http-probe.ts';
 import { type Probe, type ProbeProgress, probeResult } from '../../../agent/checks/probe.ts';
+import { quietProbe } from '../../../agent/checks/quiet-probe.ts';
 import { tcpProbe } from '../../../agent/checks/tcp-probe.ts';
 import { udpProbe } from '../../../agent/checks/udp-probe.ts';
 import { healthMethods } from '../../../common/port/operations/grpc-health.ts';
@@ -18,6 +19,7 @@ import { realClock } from '../../../common/runtime/real-clock.ts';
 import type { Codec } from '../../../common/wire/protobuf/codec.ts';
 import { issueCertificate } from '../../../common/x509/issue-certificate.ts';
 import { failsCheck } from '../../../registry/keeper/repeat-check.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import { loopbackLookup } from '../../harness/no-network.ts';
 
 const host = '127.0.0.1';
@@ -162,4 +164,22 @@ test('every probe settles when it is aborted, whatever the target does', async (
     t.is((await result).status, 'critical', name);
     t.is((await run(probe, AbortSignal.abort())).status, 'critical', `${name}, aborted before`);
   }
+});
+
+(process.platform === 'linux' ? test : test.skip)('the server gets no connection of a quiet probe', async (t) => {
+  const server = createTcpServer((socket) => socket.destroy());
+  const port = await listening(t, server);
+  const first = nextEvent(server, 'connection');
+  let connections = 0;
+  server.on('connection', () => connections++);
+  const probe = quietProbe({ host, port }, realClock, loopbackLookup);
+  for (let count = 0; count < 20; count++) t.is((await run(probe)).summary, `TCP connect ${host}:${port}: Success`);
+  t.is((await run(quietProbe({ host: 'localhost', port }, realClock, loopbackLookup))).status, 'passing');
+  // The server accepts in order, so it has seen everything that came before this connection.
+  await Promise.all([first, nextEvent(connect(port, host).resume(), 'close')]);
+  t.is(connections, 1);
+  const refusing = quietProbe({ host, port, refusalAt: () => 'not allowed' }, realClock, loopbackLookup);
+  t.like(await run(refusing), { status: 'critical', summary: `TCP connect ${host}:${port}: not allowed` });
+  await new Promise((resolve) => server.close(resolve));
+  t.deepEqual(await run(probe), await run(tcpProbe({ host, port }, loopbackLookup)), 'a closed port reads the same');
 });

@@ -71,9 +71,9 @@ function readFile(name: string, text: string): ReturnType<Reader> {
 }
 
 function readRequest(body: Fields): ReturnType<Reader> {
-  const { definition, fields, ignored, problems, unknown = [] } = readConsulRegistration(body, defaults);
+  const { definition, fields, ignored, problems } = readConsulRegistration(body, defaults);
   // An older agent reads the stored fields.
-  return { result: definition && [definition, fields], problems, warnings: [...ignored, ...unknown] };
+  return { result: definition && [definition, fields], problems, warnings: ignored };
 }
 
 function readWith(parse: (body: unknown, reader: FieldReader) => unknown, body: Fields): ReturnType<Reader> {
@@ -95,7 +95,7 @@ const serviceRows: readonly Row[] = [
   [{ EnableTagOverride: true }, 'effect'],
   [{ Locality: { Zone: 'a' } }, 'effect'],
   [{ Locality: { Region: 'eu' } }, 'effect'],
-  [{ Locality: { Rack: 'r1' } }, 'warning'],
+  [{ Locality: { Rack: 'r1' } }, 'refused'],
   [{ Locality: 'eu' }, 'warning'],
   [{ Token: 'secret' }, 'warning'],
   [{ enable_tag_override: false }, 'warning', { EnableTagOverride: true }],
@@ -201,7 +201,7 @@ const scriptRows: readonly Row[] = [
 check('a service over the API', (fields) => readRequest({ Name: 'web', ...fields }), [
   ...serviceRows,
   ...agentRows,
-  [{ Frob: 1 }, 'warning'],
+  [{ Frob: 1 }, 'refused'],
 ]);
 check('its check', (Check) => readRequest({ Name: 'web', Check }), [...checkRows, [deregisters, 'effect', ttl]]);
 check(
@@ -235,7 +235,6 @@ const envelopeRows = [
   { PeerName: 'a' },
   { Token: 'a' },
   { WriteRequest: { Token: 'a' } },
-  { Locality: { Rack: 'a' } },
 ].map((fields): Row => [fields, 'warning']);
 check('a node in the catalog', ofCatalog, [
   ...[
@@ -248,14 +247,16 @@ check('a node in the catalog', ofCatalog, [
     { SkipNodeUpdate: true },
   ].map((fields): Row => [fields, 'effect']),
   ...envelopeRows,
+  [{ Locality: { Rack: 'a' } }, 'refused'],
   [{ SkipNodeUpdate: 'yes' }, 'warning'],
   [{ Frob: 1 }, 'refused'],
 ]);
 check('a service in the catalog', (fields) => ofCatalog({ Service: { Service: 'web', ...fields } }), [
   ...serviceRows,
-  ...[{ Check: ttl }, { Checks: [ttl] }, { DropExpired: true }, { PeerName: 'a' }, { Name: 'api' }].map(
-    (fields): Row => [fields, 'warning'],
-  ),
+  [{ Check: ttl }, 'refused'],
+  [{ Checks: [ttl] }, 'refused'],
+  [{ Weights: { Frob: 0 } }, 'refused'],
+  ...[{ DropExpired: true }, { PeerName: 'a' }, { Name: 'api' }].map((fields): Row => [fields, 'warning']),
   // Consul sets these itself, and ignores them when a client sends an entry back.
   [{ CreateIndex: 1, ModifyIndex: 1, ContentHash: 'a', Datacenter: 'dc1' }, 'nothing'],
 ]);
@@ -272,6 +273,7 @@ check('a check in the catalog', (fields) => ofCatalog({ Check: { CheckID: 'c', .
     { Definition: tcp },
   ].map((fields): Row => [fields, 'effect']),
   ...envelopeRows,
+  [{ Locality: { Zone: 'a' } }, 'warning'],
   [{ ExposedPort: 1 }, 'warning'],
   [{ Node: 'b' }, 'refused'],
   [{ CreateIndex: 1, ModifyIndex: 1, ServiceName: 'a', ServiceTags: ['a'] }, 'nothing'],

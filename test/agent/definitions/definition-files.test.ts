@@ -166,16 +166,16 @@ test('after a downgrade, a service keeps what this version knows of it', (t) => 
     const { problems, services } = files.load(new Map([[name, { text }]]));
     t.like(services, [{ definition: { id: 'web-1', port: 80 } }], text);
     const kinds = services[0]!.definition.checks.map(({ target }) => target.kind);
-    t.deepEqual(kinds, /checks/.test(text) ? ['tcp', 'unknown'] : []);
+    t.deepEqual(kinds, /checks/.test(text) ? ['tcp', 'unknown'] : ['tcp']);
     t.regex(formatProblem(problems[0]!), problem);
   }
 });
 
-test('a script that may not run costs its service nothing', (t) => {
+test('a script that may not run is reported, and its service stays registered', (t) => {
   const { problems, services } = loader()({ 'web.yaml': `${web}checks: [{ script: /bin/true }]\n` });
   t.deepEqual(services, ['web-1 80 (web.yaml)']);
   t.deepEqual(problems, [
-    'web.yaml: the check "script" does not run and keeps its status: it needs --enable-local-script-checks',
+    'web.yaml: the check "script" does not run and is critical: it needs --enable-local-script-checks',
   ]);
 });
 
@@ -194,4 +194,31 @@ test("a check in Consul's format may belong to a service in another file", (t) =
     'b.json: the check "alive" is ignored: "web-1" already has one with this id',
     'c.json: the check "other" is ignored: no file has a service with the id "db"',
   ]);
+});
+
+test('a file that ends at a key of its checks leaves its last valid version in force', (t) => {
+  const consul = 'service:\n  name: web\n  port: 80\n';
+  for (const [head, rest] of [
+    ['service: web\nport: 80\nchecks:', '\n  - http: /\n'],
+    ['service: web\nport:', ' 80\n'],
+    ['service: web\nports:', ' [{ name: a, port: 80, default: true }]\n'],
+    [`${consul}  checks:`, ' [{ ttl: 5s }]\n'],
+    [`${consul}  check:`, ' { ttl: 5s }\n'],
+    [`${consul}  check:\n    ttl:`, ' 5s\n'],
+    [`${consul}checks:`, ' [{ name: a, service_id: web, ttl: 5s }]\n'],
+    ['checks:', ' [{ name: disk, ttl: 5s }]\n'],
+  ]) {
+    const files = new DefinitionFiles({ node: 'host-a' });
+    const { problems: none, ...whole } = files.load(new Map([['a.yaml', { text: head + rest }]]));
+    const { problems, ...cut } = files.load(new Map([['a.yaml', { text: head }]]));
+    t.deepEqual([none, cut], [[], whole], head);
+    t.regex(formatProblem(problems[0]!), /^a\.yaml:\d: .*has no value/);
+  }
+});
+
+test('a file that an earlier release has accepted with an empty "checks:" keeps its service', (t) => {
+  const text = `${web}checks:\n`;
+  const files = new DefinitionFiles({ node: 'host-a' });
+  files.recall(new Map([['web.yaml', { good: text, later: [] }]]));
+  t.like(files.load(new Map([['web.yaml', { text }]])).services, [{ definition: { checks: [{ id: 'tcp' }] } }]);
 });

@@ -59,7 +59,7 @@ test('a service of ours is the same in JSON and in every style of YAML', async (
     for (const text of [
       stringify(service),
       stringify({ services: [service] }, { collectionStyle: 'flow', lineWidth: 0 }),
-      `x-a: &a ${JSON.stringify({ ...rest, service: 'other' })}\nservice: "${name}"\n<<: [*a, {port: 0}]\ndrop_expired: yes\nchecks:\n`,
+      `x-a: &a ${JSON.stringify({ ...rest, service: 'other' })}\nservice: "${name}"\n<<: [*a, {port: 0}]\ndrop_expired: yes\nzone:\n`,
     ]) {
       t.deepEqual(parse('a.yaml', text), expected, text);
     }

@@ -355,3 +355,25 @@ test('problems do not repeat the secrets of a check', (t) => {
     t.notRegex(found.map(formatProblem).join(), /sesame/);
   }
 });
+
+test('a TCP port on this host gets a quiet check, unless the definition says anything of checks', (t) => {
+  const checked = (text: string) =>
+    parseDefinitions('a.yaml', text, defaults).services[0]!.checks.map(({ target }) => target);
+  const of = (port: number) => [{ kind: 'tcp', host: '', port, isQuiet: true }];
+  t.deepEqual(checked('{ service: a, port: 80 }'), of(80));
+  t.deepEqual(checked('{ service: a, ports: [{ name: a, port: 1 }, { name: b, port: 2, default: true }] }'), of(2));
+  const mixed = '[{ name: a, port: 1, default: true }, { name: b, port: 2, protocol: tcp }]';
+  t.deepEqual(checked(`{ service: a, protocol: udp, ports: ${mixed} }`), of(2));
+  for (const text of [
+    '{ service: a }',
+    '{ service: a, port: 80, checks: [] }',
+    '{ service: a, port: 80, address: 10.0.0.1 }',
+    '{ service: a, port: 53, protocol: udp }',
+    '{ service: a, port: 443, protocol: h3 }',
+    '{ service: { name: a, port: 80 } }',
+  ]) {
+    t.deepEqual(checked(text), [], text);
+  }
+  t.deepEqual(problems('a.json', '{"service": {"name": "a", "check": null, "checks": null}}'), [], 'as in Consul');
+  t.regex(problems('a.json', '{"service": "a", "checks": null}').join(), /checks: has no value/);
+});

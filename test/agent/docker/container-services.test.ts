@@ -278,7 +278,9 @@ test('each setting has its effect or gets a warning', (t) => {
       const hasEffect = result !== read(base).result;
       const hasWarning = /has no effect/.test(problems.join());
       t.true(
-        targets.includes(added as typeof http) ? hasEffect || hasWarning : hasEffect !== hasWarning,
+        targets.includes(added as typeof http) || /is critical/.test(problems.join())
+          ? hasEffect || hasWarning
+          : hasEffect !== hasWarning,
         JSON.stringify([base, added]),
       );
     }
@@ -316,4 +318,14 @@ test('a bad protocol is reported, and the port is registered without one', (t) =
     t.deepEqual(definitions.map(namedProtocol), [undefined]);
     t.regex(problems.join(), /^container shop: SERVICE_80_PROTOCOL: has no effect on 80\/tcp: expected a protocol/);
   }
+});
+
+test('a container whose check the agent cannot run gets one that stays critical', (t) => {
+  const kinds = (...env: string[]) =>
+    mapped({ ports: published, env }).definitions[0]!.checks.map(({ target }) => target.kind);
+  t.deepEqual(kinds('SERVICE_CHECK_SCRIPT=true', 'SERVICE_CHECK_INITIAL_STATUS=passing'), ['unknown']);
+  t.deepEqual(kinds('SERVICE_80_CHECK_CMD=true', 'SERVICE_CHECK_TCP=y'), ['tcp', 'unknown']);
+  t.deepEqual(kinds('SERVICE_CHECK_HTPP=/'), ['unknown']);
+  t.deepEqual(kinds('SERVICE_CHECK_SCRIPT=true', 'SERVICE_CHECK_HTTP=/'), ['http']);
+  t.deepEqual(kinds('SERVICE_CHECK_SCRIPT='), []);
 });

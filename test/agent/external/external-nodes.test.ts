@@ -167,3 +167,23 @@ test('a registration without the right names the command that grants it', async 
   t.is(status, 403);
   t.regex(text, /rollcall auth setup --agent \S+ --external-nodes 'a b'/);
 });
+
+test('a check in a place where it would be lost is refused', async (t) => {
+  const agent = await serving(t);
+  const Check = { HTTP: 'http://192.0.2.7/', Interval: '5s' };
+  t.like(await put(agent, 'register', { ...search, Service: { ...search.Service, Check } }), { status: 400 });
+  t.like(await put(agent, 'register', { ...search, Check: { Stauts: '' } }), { status: 400 });
+});
+
+test('the definition of an HTTP check shows that a port speaks HTTP, while the check exists', async (t) => {
+  const agent = await serving(t);
+  const stored = () =>
+    JSON.parse(String([...agent.cluster.keys].find(([key]) => /services\/search/.test(key))![1].value));
+  await put(agent, 'register', {
+    ...search,
+    Check: { ...search.Check, Definition: { http: 'http://192.0.2.7:443/' } },
+  });
+  t.deepEqual(stored().httpPorts, [443]);
+  await put(agent, 'deregister', { Node: 'ext', CheckID: 'alive' });
+  t.is(stored().httpPorts, undefined);
+});

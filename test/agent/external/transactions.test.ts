@@ -53,3 +53,15 @@ test('what an agent registers cannot be changed from elsewhere', async (t) => {
   t.is((await ask(agent, 'PUT', 'txn', [{ Node: { Verb: 'frob', Node: { Node: 'ext' } } }])).status, 409);
   t.is((await ask(agent, 'PUT', 'txn', [{ Node: { Verb: 'set', Node: { Node: 'ext' } } }])).status, 400);
 });
+
+test('an unknown field is refused, as in Consul', async (t) => {
+  const agent = await serving(t);
+  for (const operation of [
+    { Node: { ...node.Node, Checks: [] } },
+    { Node: { Verb: 'set', Node: { ...node.Node.Node, Adress: '' } } },
+    { Service: { ...service.Service, Check: { Status: 'critical' } } },
+    { Service: { Verb: 'get', Node: 'ext', Service: { ID: 's1', Prot: 1 } } },
+  ]) {
+    t.like(await ask(agent, 'PUT', 'txn', [node, operation]), { status: 400 }, JSON.stringify(operation));
+  }
+});

@@ -6,6 +6,10 @@ import { ServiceTable, type ServiceTableOptions } from '../../../agent/state/ser
 import { noRegistrationStore } from '../../../agent/store/registration-store.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import type { Instance } from '../../../registry/records/instances/instance.ts';
+import { protocolOf } from '../../../registry/records/instances/named-ports.ts';
+import { portViews } from '../../../registry/records/instances/port-views.ts';
+import { parseInstance } from '../../../registry/records/layouts/key-layout.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 const ok = probeResult('passing', '200 OK');
@@ -49,7 +53,7 @@ const checked = web('checks: [{ http: /a, interval: 5s }, { tcp: ":80", interval
 
 test('a service without checks is passing, one with checks is as good as the worst', async (t) => {
   const { clock, services, define, statuses, answer } = local();
-  define('services: [{ service: a, id: a, port: 1 }, { service: b, id: b, port: 1, checks: [{ http: / }, { ttl: 60s }] }]');
+  define('services: [{ service: a, id: a, port: 1, checks: [] }, { service: b, id: b, port: 1, checks: [{ http: / }, { ttl: 60s }] }]');
   t.deepEqual(statuses(), ['a passing', 'b critical']);
   await clock.runFor(250);
   t.deepEqual(statuses(), ['a passing', 'b critical'], 'nothing has been said to the TTL check');
@@ -76,6 +80,7 @@ test('records carry status and check output under the key of the instance', asyn
       { id: 'tcp', name: 'TCP check', type: 'tcp', status: 'passing', since, interval: '5s', output: '200 OK' },
     ],
     onHostAddress: true,
+    httpPorts: [80],
     holdChecks: [{ kind: 'http', port: 80, fall: 1, method: 'GET', path: '/a', headers: { host: '10.0.0.9' } }],
   });
 });
@@ -204,4 +209,73 @@ test('services without an address of their own, and their checks, follow the hos
   t.deepEqual(statuses(), ['a passing', 'b passing'], 'a move is no reason to leave the answers');
   await clock.runFor(2000);
   t.deepEqual([...probed].sort(), ['2001:db8::5:2', 'http://[2001:db8::5]:1/up']);
+});
+
+test('a port without checks needs a result, unless the last agent had the service in the answers', async (t) => {
+  const fresh = local();
+  fresh.define(web(''));
+  t.deepEqual(fresh.statuses(), ['web-1 critical']);
+  await fresh.clock.runFor(250);
+  t.deepEqual([fresh.statuses(), fresh.probed], [['web-1 passing'], ['10.0.0.9:80']]);
+
+  let isRecalled = true;
+  const upgraded = local({
+    recallService: (service) => (isRecalled ? { service, status: 'passing', since: 1 } : undefined),
+  });
+  upgraded.moveTo(undefined);
+  upgraded.define(web(''));
+  isRecalled = false;
+  upgraded.moveTo('10.0.0.9');
+  upgraded.services.hostMoved();
+  t.deepEqual([upgraded.statuses(), upgraded.services.allChecksHaveRun()], [['web-1 passing'], false]);
+  upgraded.answer(probeResult('critical', 'refused'));
+  await upgraded.clock.runFor(250);
+  t.deepEqual(upgraded.statuses(), ['web-1 critical']);
+});
+
+test('a check that may not run is critical at once, whatever its initial or saved status', (t) => {
+  const saved = { status: 'passing', summary: '', output: '', streak: 0 } as const;
+  const text = web('checks: [{ script: "true", status: passing, fall: 9, grace: 1h }]\n');
+  const [script] = parseDefinitions('x.yaml', text, { node: 'a', scriptChecks: true }).services;
+  const [unknown] = parseDefinitions('x.yaml', web('checks: [{ quic: ":80" }]\n'), { node: 'a' }, true).services;
+  for (const definition of [script!, unknown!]) {
+    for (const memory of [undefined, saved]) {
+      const { services, statuses } = local({ runsScripts: false, recall: () => memory });
+      services.submitAll('file', [{ source: 'x.yaml', definition }]);
+      t.deepEqual(statuses(), ['web-1 critical']);
+    }
+  }
+});
+
+test('a port with a plain HTTP check has the protocol http, unless something names another', (t) => {
+  const protocols = (rest: string, rule?: string): string => {
+    const { define, services } = local();
+    define(web(rest));
+    const [[key, { value }]] = [...services.records()] as unknown as [[string, { value: string }]];
+    const { instance } = parseInstance(key, value) as { instance: Instance };
+    return [instance, ...portViews(instance).values()].map((view) => protocolOf(view, rule)).join(' ');
+  };
+  const ports =
+    'ports: [{ name: a, port: 80, default: true }, { name: b, port: 81 }, { name: c, port: 81, protocol: udp }]';
+  for (const [rest, url, expected, rule] of [
+    ['', '/up', 'http'],
+    ['', 'http://10.0.0.9/up', 'http'],
+    ['', 'http://localhost:80/', 'http'],
+    ['', 'http://host-a/', 'http'],
+    ['address: 10.0.0.9', 'http://127.0.0.1/', 'http'],
+    ['address: "fd00::1"', 'http://[fd00::1]/', 'http'],
+    ['address: 10.0.0.7', 'http://127.0.0.1/', 'tcp'],
+    ['', 'http://10.0.0.7/', 'tcp'],
+    ['', 'http://10.0.0.9:81/', 'tcp'],
+    ['', 'https://10.0.0.9:80/', 'tcp'],
+    ['protocol: tcp', '/', 'tcp'],
+    ['protocol: grpc', '/', 'grpc'],
+    ['meta: { protocol: tcp }', '/', 'tcp'],
+    ['', '/', 'tcp', 'tcp'],
+    ['', '/', 'grpc', 'grpc'],
+    [ports, '/', 'http http tcp udp'],
+    [ports, 'http://10.0.0.9:81/', 'tcp tcp http udp'],
+  ] as const) {
+    t.is(protocols(`${rest}\nchecks: [{ http: "${url}" }]\n`, rule), expected, `${rest} ${url} ${rule}`);
+  }
 });

@@ -191,7 +191,12 @@ export class GuardedHost extends Machine {
   #giveFiles(): void {
     const defined = [...this.registrations].filter(({ source }) => source === 'file');
     this.#running?.opened.setFiles(
-      new Map(defined.map(({ id, port, service }) => [`${id}.json`, { text: JSON.stringify({ id, port, service }) }])),
+      new Map(
+        defined.map(({ id, port, service }) => [
+          `${id}.json`,
+          { text: JSON.stringify({ id, port, service, checks: [] }) },
+        ]),
+      ),
     );
   }
 
