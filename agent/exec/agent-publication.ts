@@ -14,7 +14,7 @@ import { notYetRegistered, type Standing } from '../publish/standing.ts';
 import type { AgentFacts, RunReport } from '../sources/run-messages.ts';
 import type { LocalService } from '../state/local-service.ts';
 import { AgentRefusal, type LocalAgent } from './local-agent.ts';
-import type { Publication, PublicationParts } from './publication.ts';
+import { deferredPauseMs, type Publication, type PublicationParts } from './publication.ts';
 
 /** Also with a long TTL, an agent that has forgotten the instance gets it back soon. */
 const reportPauseMsMax = 5_000;
@@ -99,6 +99,7 @@ export class AgentPublication implements Publication {
       service: { ...fieldsOf(service.definition), address: service.definition.address || this.#options.ownAddress() },
       ttl,
       ...checkOf(service),
+      ...(service.httpPorts && { httpPorts: [...service.httpPorts] }),
       isDraining: this.#onDrained !== undefined,
     };
   }
@@ -113,7 +114,8 @@ export class AgentPublication implements Publication {
     if (report === undefined) return undefined;
     if (this.#standing.kind === 'registered' && this.#isOutdated()) this.#standing = notYetRegistered;
     this.#sent = essenceOf(report);
-    await this.#exchange({ ...report, isFirst: !this.#wasAccepted });
+    const isFirst = !this.#wasAccepted;
+    await this.#exchange({ ...report, isFirst, defers: isFirst && !this.#options.mayReplace() });
     if (this.#task.isStopped) return undefined;
     const { standing } = this;
     if (standing.kind === 'registered') this.#onDrained?.();
@@ -121,7 +123,7 @@ export class AgentPublication implements Publication {
     // While an agent restarts, the cluster keeps its instances: nothing can be said about them.
     if (!this.#isAgentSilent) this.#options.onChange();
     if (standing.kind !== 'registered') throw new Error(standing.problem);
-    return Math.min(this.#options.ttlMs / reportsPerTtl, reportPauseMsMax);
+    return Math.min(this.#options.ttlMs / reportsPerTtl, standing.isOfOther ? deferredPauseMs : reportPauseMsMax);
   }
 
   /** Never rejects. */
@@ -133,7 +135,7 @@ export class AgentPublication implements Publication {
         ? await agent.report(this.#wrapper, report)
         : { ...(await agent.facts()), standing: homeless };
       if (this.#isAgentSilent) log.info('the agent answers', { agent: agent.url });
-      this.#wasAccepted ||= isReport;
+      this.#wasAccepted ||= isReport && !('isOfOther' in answer.standing);
       this.#isAgentSilent = false;
       this.#standing = isReport || answer.address === '' ? answer.standing : notYetRegistered;
       onFacts(answer);

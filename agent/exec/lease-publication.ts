@@ -1,12 +1,17 @@
-// Publishes the instance of `rollcall run` directly in the cluster, under a lease of its own.
+// Publishes the instance of `rollcall run` directly in the cluster, under a lease of its own. A
+// second start has the same key as the first, so it waits until its own process serves.
 
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { Task } from '../../common/runtime/tasks/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import type { DesiredRecords } from '../../registry/publish/desired-record.ts';
+import { readKeys } from '../../registry/publish/record-calls.ts';
 import { Registrar } from '../../registry/publish/registrar.ts';
+import { parseInstance } from '../../registry/records/layouts/key-layout.ts';
 import { notYetRegistered, type Standing } from '../publish/standing.ts';
 import { drainingRecords } from '../state/desired-records.ts';
-import type { Publication, PublicationParts } from './publication.ts';
+import { deferredPauseMs, type Publication, type PublicationParts } from './publication.ts';
 
 const userAdvice = 'give "rollcall run" a --user, or register through the agent of this host with --agent';
 
@@ -21,6 +26,9 @@ export interface LeasePublicationOptions extends PublicationParts, RoleEnvironme
 export class LeasePublication implements Publication {
   readonly #options: LeasePublicationOptions;
   readonly #registrar: Registrar;
+  readonly #claim: Task;
+  /** Until it is `claimed`, the registrar has no record. */
+  #stage: 'unknown' | 'deferred' | 'claimed' = 'unknown';
   #awaitsIdle = false;
 
   constructor(options: LeasePublicationOptions) {
@@ -35,9 +43,11 @@ export class LeasePublication implements Publication {
       holder: { node, name: 'run', dropExpired },
       onRefused: onChange,
     });
+    this.#claim = new Task({ clock, log, random }, { name: 'claim the instance', run: () => this.#tryClaim() });
   }
 
   get standing(): Standing {
+    if (this.#stage === 'deferred') return { kind: 'registered', isOfOther: true };
     const key = this.#options.table.list()[0]?.key;
     if (key !== undefined && this.#registrar.stateOf(key) === 'registered') return { kind: 'registered' };
     const refusal = this.#registrar.refusalOf(key);
@@ -47,11 +57,15 @@ export class LeasePublication implements Publication {
   }
 
   get mayBeKnown(): boolean {
-    return this.#registrar.leaseId !== undefined;
+    return this.#stage === 'claimed' && this.#registrar.leaseId !== undefined;
   }
 
   update(): void {
-    this.#registrar.setDesired(this.#options.table.records());
+    if (this.#stage !== 'claimed') {
+      this.#claim.want();
+      return;
+    }
+    this.#desire(this.#options.table.records());
     if (this.#awaitsIdle) return;
     this.#awaitsIdle = true;
     void this.#registrar.idle().then(() => {
@@ -62,15 +76,42 @@ export class LeasePublication implements Publication {
 
   drain(): Promise<void> {
     const { clock, table } = this.#options;
-    this.#registrar.setDesired(drainingRecords(table.records(), clock.wallMs()));
+    this.#desire(drainingRecords(table.records(), clock.wallMs()));
     return this.#registrar.idle();
   }
 
   close(patienceMs: number): Promise<void> {
+    void this.#claim.stop();
     return this.#registrar.stop(patienceMs).catch((error: unknown) =>
       this.#options.log.warn('could not deregister; the registration expires with its lease', {
         error: messageOf(error),
       }),
     );
+  }
+
+  /** The registrar watches shared records, so it puts the key again as soon as another process has removed it. */
+  #desire(records: DesiredRecords): void {
+    this.#registrar.setDesired(new Map([...records].map(([key, record]) => [key, { ...record, isShared: true }])));
+  }
+
+  async #tryClaim(): Promise<number | undefined> {
+    const { mayReplace, onChange, table } = this.#options;
+    const key = table.list()[0]?.key;
+    if (key === undefined || this.#stage === 'claimed') return undefined;
+    const defers = (await this.#isServed(key)) && !mayReplace();
+    if (this.#claim.isStopped) return undefined;
+    this.#stage = defers ? 'deferred' : 'claimed';
+    if (!defers) this.update();
+    onChange();
+    return defers ? deferredPauseMs : undefined;
+  }
+
+  /** Whether another lease has the key, in the answers. The registrar reports a cluster that fails or refuses. */
+  async #isServed(key: string): Promise<boolean> {
+    const stored = await readKeys(this.#options.client, [key]).catch(() => undefined);
+    if (stored === undefined) return this.#stage === 'deferred';
+    const found = stored.get(key);
+    const parsed = found === undefined || found.leaseId === 0n ? undefined : parseInstance(key, found.value);
+    return parsed !== undefined && 'instance' in parsed && ['passing', 'warning'].includes(parsed.instance.status);
   }
 }

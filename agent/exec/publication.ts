@@ -5,9 +5,17 @@
 import type { Standing } from '../publish/standing.ts';
 import type { ServiceTable } from '../state/service-table.ts';
 
+/** While another process is registered as this instance: the time between two attempts to take over. */
+export const deferredPauseMs = 500;
+
 export interface PublicationParts {
   /** It has at most one service. */
   readonly table: Pick<ServiceTable, 'list' | 'records'>;
+  /**
+   * Whether the process has shown that it serves, and so may replace the registration of another. A
+   * passing check does not show that, because the other process may be answering it. Reads /proc.
+   */
+  readonly mayReplace: () => boolean;
   /** `standing` may have changed. */
   readonly onChange: () => void;
 }

@@ -10,6 +10,7 @@ import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { CheckStatus } from '../../registry/records/instances/instance.ts';
 import type { ProbeFor } from '../checks/create-probe.ts';
 import { ProbeGate } from '../checks/probe-gate.ts';
+import { usesTcp } from '../definitions/port-check.ts';
 import type { ServiceDefinition } from '../definitions/service-definition.ts';
 import type { LocalService } from '../state/local-service.ts';
 import { ServiceTable } from '../state/service-table.ts';
@@ -21,6 +22,8 @@ import type { Publication, PublicationParts } from './publication.ts';
 
 /** How long the end waits for the cluster. */
 const clusterPatienceMs = 2000;
+/** If nothing shows where a process listens, it has started once it has run for this long. */
+const startMs = 3000;
 
 export interface WrappedServiceOptions extends Pick<FollowPortOptions, 'sockets' | 'anyPortRange'> {
   readonly publish: (parts: PublicationParts) => Publication;
@@ -46,6 +49,8 @@ export class WrappedService {
   readonly #table: ServiceTable;
   readonly #announcements: Announcements;
   readonly #search: { cancel(): void } | undefined;
+  readonly #startedMs: number;
+  #hasDeferred = false;
   #found: PortChoice | undefined;
   #problem: string | undefined;
   #loggedStatus: CheckStatus = 'critical';
@@ -56,6 +61,7 @@ export class WrappedService {
     this.#options = options;
     const { environment, hostAddress, node, port, publish, reachFlags, service } = options;
     const { clock, log, random } = environment;
+    this.#startedMs = clock.monotonicMs();
     this.#table = new ServiceTable({
       clock,
       random,
@@ -68,7 +74,11 @@ export class WrappedService {
       store: noRegistrationStore(),
       onChange: () => this.#publish(),
     });
-    this.#publication = publish({ table: this.#table, onChange: () => this.#look() });
+    this.#publication = publish({
+      table: this.#table,
+      mayReplace: () => this.#mayReplace(),
+      onChange: () => this.#look(),
+    });
     this.#announcements = new Announcements({
       clock,
       log,
@@ -120,6 +130,16 @@ export class WrappedService {
     return this.#table.list()[0];
   }
 
+  #mayReplace(): boolean {
+    const { environment, sockets } = this.#options;
+    const service = this.#current;
+    if (service === undefined || service.status === 'critical') return false;
+    const { port, protocol } = service.definition;
+    const isVisible = port !== 0 && usesTcp(protocol) && process.platform === 'linux';
+    if (isVisible) return sockets().some((socket) => socket.port === port);
+    return environment.clock.monotonicMs() - this.#startedMs >= startMs;
+  }
+
   #follow(): { cancel(): void } {
     const { anyPortRange, environment, sockets, wantedPort: wanted } = this.#options;
     return followPort({
@@ -167,8 +187,14 @@ export class WrappedService {
     if (this.#isEnding) return;
     const service = this.#current;
     const check = service?.checks[0];
+    const { standing } = this.#publication;
+    if (standing.kind === 'registered' && standing.isOfOther && !this.#hasDeferred) {
+      this.#hasDeferred = true;
+      const message = 'another process serves as this instance, and stays registered until this one listens';
+      this.#options.environment.log.warn(message, { service: service?.definition.id });
+    }
     const isNews = check !== undefined && check.state.status !== this.#loggedStatus;
-    if (isNews && this.#publication.standing.kind === 'registered') {
+    if (isNews && standing.kind === 'registered') {
       const { status, summary } = check.state;
       const fields = { service: service?.definition.id, check: check.definition.id, output: summary };
       this.#options.environment.log[status === 'passing' ? 'info' : 'warn'](

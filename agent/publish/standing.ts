@@ -2,8 +2,11 @@
 // nothing that this does not confirm.
 
 export type Standing =
-  /** `withheld`: why it is not in the answers although its own check may pass. */
-  | { readonly kind: 'registered'; readonly withheld?: string }
+  /**
+   * `withheld`: why it is not in the answers although its own check may pass. `isOfOther`: the
+   * registration is still that of another process, which serves.
+   */
+  | { readonly kind: 'registered'; readonly withheld?: string; readonly isOfOther?: true }
   | { readonly kind: 'pending'; readonly problem: string }
   /** Somebody has to act. */
   | { readonly kind: 'refused'; readonly problem: string };

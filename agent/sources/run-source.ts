@@ -50,6 +50,9 @@ export class RunSource {
     if (own === undefined && !report.isFirst && this.#isTaken(id)) {
       throw new Refusal(409, `another process has registered the id "${id}"; give each one an --id of its own`);
     }
+    if (own === undefined && report.defers && this.#staysWithOther(api.definition, report)) {
+      return { kind: 'registered', isOfOther: true };
+    }
     if (JSON.stringify(table.row(id).api?.fields) !== JSON.stringify(api.fields)) {
       table.submit(id, { kind: 'register', api, renews: new Set() });
     }
@@ -97,6 +100,15 @@ export class RunSource {
     return service !== undefined && alive?.state.status !== 'critical';
   }
 
+  /** At another port, the new process cannot be mistaken for the other, so only a failing check holds it back. */
+  #staysWithOther({ id, port }: ServiceDefinition, { check }: RunReport): boolean {
+    const other = this.#options.table.get(id);
+    if (!other?.checks.some(({ definition }) => aliveCheckPattern.test(definition.id))) return false;
+    const isServing =
+      other.maintenance?.reason !== drainReason && other.checks.every(({ state }) => state.status !== 'critical');
+    return isServing && (other.definition.port === port || check?.status === 'critical');
+  }
+
   #withheld(id: string): string | undefined {
     const { table } = this.#options;
     const service = table.get(id);
@@ -120,14 +132,14 @@ function readReport(body: unknown): RunReport {
 }
 
 function registrationOf(
-  { check, service, ttl }: RunReport,
+  { check, httpPorts, service, ttl }: RunReport,
   { aliveId, node }: { readonly aliveId: string; readonly node: string },
 ): Registered<ServiceDefinition> {
   const checks = [
     { id: aliveId, name: 'rollcall run', ttl, deregister_critical_after: formatDuration(deregisterAfterMinMs) },
     ...(check === undefined ? [] : [{ id: `${aliveId}:check`, name: check.name, ttl }]),
   ];
-  const fields = { ...service, checks };
+  const fields = { ...service, ...(httpPorts && { http_ports: httpPorts }), checks };
   const reader = new FieldReader(requestSource);
   const definition = readService(fields, [], reader, { node, lenientNames: true });
   if (definition === undefined) throw new Refusal(400, reader.problems.map(formatProblem).join('\n'));

@@ -13,7 +13,7 @@ export interface DesiredRecord {
    * require an immediate write.
    */
   readonly essence: string;
-  /** Clients may change its tags in the cluster, so a put must not overwrite it unseen. */
+  /** Others may write its key, for example to change its tags. So it is watched, and never overwritten unseen. */
   readonly isShared?: true;
 }
 

@@ -176,3 +176,20 @@ test('--address is that of the instance, whatever the agent advertises', async (
   t.like(await registered('127.0.0.9', 80), { address: '127.0.0.9', onHostAddress: undefined });
   t.like(await registered('127.0.0.1', 81), { address: '127.0.0.1', onHostAddress: true });
 });
+
+test('a second start leaves the registration with the first, whose HTTP check the agent knows of', async (t) => {
+  const [agent, port] = await freePorts(2);
+  await startAgent(t, agent);
+  const flags = [`--agent=127.0.0.1:${agent}`, '--service=web', '--id=same', `--port=${port}`, '--check=http:/'];
+  const web = `http.createServer((_, out) => out.end()).listen(${port}, () => console.log(process.pid))`;
+  const first = await wrap(t, [...flags, '--drain=0s', '--', process.execPath, '-e', web]);
+  await says(first, 'can be resolved');
+  const stored = async () => (await instances(t, 'web')).filter((each) => each.port === port);
+  const before = await stored();
+  t.like(before, [{ status: 'passing', httpPorts: [port] }]);
+  const second = await wrap(t, [...flags, ...idle]);
+  await says(second, 'stays registered until this one listens');
+  await second.end('SIGTERM');
+  t.deepEqual(await stored(), before);
+  await first.end('SIGTERM');
+});

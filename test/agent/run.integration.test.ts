@@ -287,3 +287,48 @@ test('a command that does not end within --stop-timeout is killed', async (t) =>
   await eventually('the command runs', () => wrapper.stdout.includes('running'));
   t.like(await wrapper.end('SIGTERM'), { code: 137 });
 });
+
+withEtcd('a second start replaces the first only once it listens, and its end removes nothing', async (t) => {
+  const etcd = await RegistryEtcd.start(t);
+  const port = await freePort();
+  const start = (tag: string, reusePort: boolean): Running =>
+    wrap(t, etcd.endpoint, [
+      ...['--port', `${port}`, '--tag', tag, '--drain', '0s', '--lease-ttl', '10m'],
+      ...script(`
+        process.on('SIGUSR2', () => net.createServer().listen({ port: ${port}, host: '127.0.0.1', reusePort: ${reusePort} }));
+        console.log('up');
+        setInterval(() => {}, 1000);
+      `),
+    ]);
+  const listen = async (wrapper: Running): Promise<void> => {
+    await eventually('the process to be up', () => wrapper.stdout === 'up\n');
+    wrapper.kill('SIGUSR2');
+  };
+  const hasTag = (tag: string) =>
+    eventually(`the tag ${tag}`, async () =>
+      Object.values(await etcd.keys('/rollcall/services/'))
+        .join()
+        .includes(`"${tag}"`),
+    );
+  const passing = [`web/host-a-web-${port} passing`];
+  const first = start('first', true);
+  await listen(first);
+  await holds(etcd, passing);
+  const before = await etcd.revision();
+
+  const failing = start('failing', false);
+  await eventually('the warning', () => failing.stderr.includes('stays registered until this one listens'));
+  await listen(failing);
+  t.is((await failing.ended).code, 1);
+  for (let revision = await etcd.revision(); revision >= before; revision--)
+    t.deepEqual(await etcd.instances(revision), passing);
+
+  const sharing = start('sharing', true);
+  await listen(sharing);
+  await hasTag('sharing');
+  sharing.kill('SIGTERM');
+  await sharing.ended;
+  // Without its watch, the first would notice that at its audit, after ten minutes.
+  await hasTag('first');
+  await first.end('SIGTERM');
+});
