@@ -4,6 +4,7 @@
 
 import type { InstanceEntry } from '../../registry/catalog/selection.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
+import { protocolOf } from '../../registry/records/instances/named-ports.ts';
 import { isAtPort } from '../../registry/records/instances/port-views.ts';
 import type { Name } from '../wire/name.ts';
 import { RecordType } from '../wire/protocol.ts';
@@ -68,7 +69,7 @@ function declaredAlpn(instance: Instance): string | undefined {
 function alpnOf(instance: Instance): readonly string[] {
   const ids = declaredAlpn(instance)
     ?.split(',')
-    .map((id) => id.trim()) ?? [alpnIds[instance.protocol] ?? ''];
+    .map((id) => id.trim()) ?? [alpnIds[protocolOf(instance)] ?? ''];
   return [...new Set(ids)].filter((id) => id !== '' && Buffer.byteLength(id) <= 255);
 }
 

@@ -69,7 +69,7 @@ export class SharedRecords {
     let record = wanted;
     const exhausted = (): Error => new Error(`others change ${key} all the time`);
     return retryOnConflict({ attemptsMax, exhausted }, async () => {
-      const overrides = await readKeys(service, [overrideKey]).catch(unlessDenied);
+      const overrides = tagOwner && (await readKeys(service, [overrideKey]).catch(unlessDenied));
       const [seen, override] = [this.#seen.get(key) ?? 0, overrides?.get(overrideKey)];
       const conditions = [isUnchanged(key, seen)];
       if (overrides !== undefined) conditions.push(isUnchanged(overrideKey, override?.modRevision ?? 0));
