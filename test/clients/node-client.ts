@@ -9,8 +9,8 @@ const consul = new Consul();
 async function place(): Promise<string> {
   if (way === 'virtual') return 'web.virtual.rollcall.internal';
   const rows = await consul.health.service({ service: 'web', passing: true });
-  const { Address, Port } = rows[Math.floor(Math.random() * rows.length)].Service;
-  return `${Address}:${Port}`;
+  const { Node, Service } = rows[Math.floor(Math.random() * rows.length)];
+  return `${Service.Address || Node.Address}:${Service.Port}`;
 }
 
 async function call(): Promise<string> {

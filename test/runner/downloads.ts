@@ -58,7 +58,7 @@ const downloads: readonly Download[] = [
   row('Node.js for Windows', /^smoke\/windows$/, hasGuests, windowsNode),
   row('Wine', /^smoke\/windows$/, hasGuests, wineSystem),
   row('a Debian for one container', /^smoke\/booted-(debian|guard)$/, hasContainers, () => debianRoot('host')),
-  row('a Debian for a fleet', /^smoke\/booted-(fleet|image)$/, hasContainers, () => debianRoot('fleet')),
+  row('a Debian for a fleet', /^smoke\/booted-(drains|fleet|image)$/, hasContainers, () => debianRoot('fleet')),
   row(
     'the package of 0.6.0',
     /^(machines\/(debian-1[23]|like-rhel|repository)|smoke\/booted-fleet)/,
