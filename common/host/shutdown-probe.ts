@@ -5,10 +5,16 @@ import { existsSync } from 'node:fs';
 import { runTool } from './run-tool.ts';
 
 const argv = ['systemctl', 'show', '--property=SystemState', '--value'];
-const timeoutMs = 1_000;
+const timeoutMs = 3_000;
+/** Users other than root ask through D-Bus. Its daemon stops early in a shutdown, and this socket stays. */
+const busPath = '/run/dbus/system_bus_socket';
 
-/** Undefined on a machine without systemd. The probe resolves with false if systemd does not answer. */
+/** Undefined on a machine without systemd. A bus that does not answer counts as a shutdown. */
 export function shutdownProbe(): (() => Promise<boolean>) | undefined {
   if (!existsSync('/run/systemd/system')) return undefined;
-  return async () => (await runTool({ argv, timeoutMs }).catch(() => '')).trim() === 'stopping';
+  return () =>
+    runTool({ argv, timeoutMs }).then(
+      (state) => state.trim() === 'stopping',
+      () => existsSync(busPath),
+    );
 }
