@@ -35,8 +35,8 @@ subjects:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: rollcall-secrets-3b15bcea
-  labels: { app.kubernetes.io/name: rollcall-secrets-3b15bcea, app.kubernetes.io/instance: "rollcall" }
+  name: rollcall-secrets-38389e9d
+  labels: { app.kubernetes.io/name: rollcall-secrets-38389e9d, app.kubernetes.io/instance: "rollcall" }
 spec:
   backoffLimit: 10
   template:

@@ -56,9 +56,9 @@ subjects:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: rollcall-coredns-0713c4e0
+  name: rollcall-coredns-acb6da10
   namespace: "rollcall"
-  labels: { app.kubernetes.io/name: rollcall-coredns-0713c4e0, app.kubernetes.io/instance: "rollcall" }
+  labels: { app.kubernetes.io/name: rollcall-coredns-acb6da10, app.kubernetes.io/instance: "rollcall" }
 spec:
   backoffLimit: 10
   template:
