@@ -154,9 +154,9 @@ test('a service for which the host gets no right does not fail the others in its
   const ask = () => Promise.reject(new Error('no more rights'));
   const rights = new PermissionsOnDemand({ ...environment, node: 'a', tokenId: () => '', ask });
   const client = { ...service, put: (it) => service.put(it, call), txn: (it) => service.txn(it, call) };
-  const putRecord = recordPutter(rights.over(client), clock);
+  const putter = recordPutter(rights.over(client), clock);
   const puts = ['web', 'job'].map((name) =>
-    putRecord({ key: `/rollcall/services/${name}/a~1~m`, value: Buffer.from('x'), leaseId: 0n }),
+    putter.put({ key: `/rollcall/services/${name}/a~1~m`, value: Buffer.from('x'), leaseId: 0n }),
   );
   t.like(await clock.outcome(Promise.allSettled(puts)), [
     { status: 'fulfilled' },

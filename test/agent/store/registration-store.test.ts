@@ -153,9 +153,9 @@ test('what only another version can read costs neither the service nor its other
     seen.map(({ id, schedule, target }) => [id, target.kind, schedule.initialStatus]),
     [
       ['b', 'ttl', 'critical'],
-      ['a', 'unknown', 'passing'],
-      ['unknown-3', 'unknown', 'passing'],
-      ['disk', 'unknown', 'passing'],
+      ['a', 'unknown', 'critical'],
+      ['unknown-3', 'unknown', 'critical'],
+      ['disk', 'unknown', 'critical'],
     ],
   );
   t.is(problems.length, 4, problems.join('\n'));

@@ -126,16 +126,22 @@ export class TrafficInvariants {
       const shown = way === 'addresses' && used.length > 0 ? used : [...used, ...placesOf('reserve')];
       const broken = (rule: string) => () =>
         `${name.tag === undefined ? rule : rules.tagged}: ${this.#reader.name} has the ${way} [${given}], not [${shown}], for ${JSON.stringify({ ...name, split })}`;
+      const isShown = (place: string): boolean => shown.includes(place);
+      demand(given.every(isShown), broken(rules.hidden));
+      // One answer has the addresses of one side.
+      const due = way === 'addresses' ? sidesOf(available, split).filter((side) => side.every(isShown)) : [shown];
       demand(
-        given.every((place) => shown.includes(place)),
-        broken(rules.hidden),
-      );
-      demand(
-        shown.every((place) => given.includes(place)),
+        shown.length === 0 || due.some((side) => side.every((place) => given.includes(place))),
         broken(rules.split),
       );
       // The balancer also turns to the reserve while it avoids the others.
       demand(way === 'attempts' || used.length === 0 || used.includes(given[0]!), broken(rules.reserve));
     }
   }
+}
+
+/** The addresses by the first tag of the split that their instance has. */
+function sidesOf(available: readonly Instance[], split: Shares): string[][] {
+  const sides = Map.groupBy(available, ({ tags }) => split.find(({ tag }) => tags.includes(tag))?.tag);
+  return [...sides.values()].map((side) => side.map(({ address }) => address));
 }
