@@ -80,8 +80,8 @@ export class ServiceEntry implements Versioned {
 
   /**
    * The service that a client means by this lower-case name; undefined if it has no instance. The label leads to the
-   * service that is spelled like it, or else to the first one. It stays with that service while this entry exists,
-   * so clients never move to another service because their own has lost its instances.
+   * service with the best claim to it. It stays with that service while this entry exists, so clients never move to
+   * another service because their own has lost its instances.
    */
   named(name: string): ServiceEntry | undefined {
     const isOwner = name === this.#owner || name === this.label || name === this.#owner.replaceAll('/', '-');
@@ -147,7 +147,7 @@ export class ServiceEntry implements Versioned {
     if (name === this.#owner) return;
     const isFirst = this.#owner === '';
     this.#isShared ||= !isFirst;
-    if (!isFirst && name !== this.label) return;
+    if (!isFirst && claimOf(name, this.label) > claimOf(this.#owner, this.label)) return;
     this.#owner = name;
     // No answer that was cached for the former owner may be used again.
     if (!isFirst) for (const member of [...this.#whole.members()]) this.#replace(member, member);
@@ -172,6 +172,12 @@ export class ServiceEntry implements Versioned {
 /** As in Consul, names that differ only in case are the same. */
 function nameOf(instance: Instance): string {
   return givenNameOf(instance).toLowerCase();
+}
+
+/** Sorts the name that is spelled like the label first. All hosts agree on it, in whichever order they read the instances. */
+function claimOf(name: string, label: string): string {
+  if (name === label) return '0';
+  return `${name.replaceAll('/', '-') === label ? 1 : 2}${name}`;
 }
 
 type ViewsOf = (instance: Instance) => Iterable<readonly [name: string, view: Instance]> | undefined;

@@ -138,6 +138,23 @@ test('two nodes with the same label do not replace each other', (t) => {
   t.is(catalog.node('a')?.address, '10.0.0.2');
 });
 
+test('a label that two services share leads to the same one, in whichever order they arrive', (t) => {
+  const entryOf = (service) =>
+    keyValue(`/rollcall/services/${service}/1`, JSON.stringify({ service, address: '10.0.0.1', port: 1 }));
+  for (const names of [
+    ['a+b', 'a.b'],
+    ['a-b', 'a+b'],
+  ]) {
+    for (const order of [names, names.toReversed()]) {
+      const { serving } = catalogOf(order.map(entryOf)).catalog.service('a-b').named('a-b').whole();
+      t.deepEqual(
+        serving.map(({ instance }) => instance.service),
+        [names[0]],
+      );
+    }
+  }
+});
+
 test('once requested, groups follow every change, and each has its own version', (t) => {
   const value = (port: number, ...tags: string[]) => JSON.stringify({ address: '10.0.0.1', port, tags });
   const { catalog } = catalogOf([keyValue(web('a'), value(1, 'blue')), keyValue(web('b'), value(2, 'green'))]);
