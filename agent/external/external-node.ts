@@ -68,7 +68,7 @@ export function withRegistration(
     return 'problem' in result ? result : { ...result, after: { ...before, retagged: result.after.retagged! } };
   }
   const node = (change.keepsNode ? before.node : undefined) ?? change.node;
-  if (node === undefined) return { problem: `Node: there is no node ${JSON.stringify(change.name)}` };
+  if (node === undefined) return withTagsOfAbsent(before, change);
   const instances = new Map(before.instances);
   let nodeChecks = before.node?.checks ?? [];
   const { service } = change;
@@ -120,6 +120,16 @@ function withTags(
   const tagged = { ...own, tags: service.tags, replacedTags: own.replacedTags ?? tagsMark(own.tags) };
   const retagged = [...(before.retagged ?? []).filter(({ id }) => id !== own.id), tagged];
   return { after: { ...before, instances: new Map(before.instances).set(own.id, tagged), retagged }, ignored };
+}
+
+/** A host that has stopped in order leaves no record, and a failover script must still be able to demote its instance. */
+function withTagsOfAbsent(before: ExternalNode, change: ExternalRegistration): RegistrationResult {
+  const { checks, keepsNode, name, service } = change;
+  if (!keepsNode || checks.length > 0 || service === undefined || (service.port !== 0 && !service.enableTagOverride))
+    return { problem: `Node: there is no node ${JSON.stringify(name)}` };
+  const tagged = { ...service, node: name, slot: instanceSlot({ ...service, node: name }) };
+  const retagged = [...(before.retagged ?? []).filter(({ id }) => id !== service.id), tagged];
+  return { after: { ...before, retagged }, ignored: [] };
 }
 
 /** The named ports without their protocols, which Consul's format does not have. */

@@ -19,8 +19,9 @@ export function registeredRecords(
   const before: ExternalNode = { node, instances: new Map(), held: [] };
   const outcome = withRegistration(before, registration, wallMs);
   if ('problem' in outcome) return outcome;
+  if (outcome.after.node === undefined) return { problem: 'it names no node' };
   const instances = [...outcome.after.instances.values()];
   if (instances.some((instance) => Buffer.byteLength(formatInstance(instance)) > instanceBytesMax))
     return { problem: `it has more than ${instanceBytesMax / 1024} KiB` };
-  return { node: outcome.after.node!, instances };
+  return { node: outcome.after.node, instances };
 }

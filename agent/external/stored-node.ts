@@ -107,7 +107,7 @@ export function changeOf(before: StoredNode, after: ExternalNode): NodeChange {
 }
 
 function overrideOf({ id, replacedTags, service, slot, tags }: Instance): RequestOp {
-  const record = { id, tags: [...tags], replaced: replacedTags! };
+  const record = { id, tags: [...tags], replaced: replacedTags };
   return put(tagOverrideKey(instanceKey(service, slot)), tagOverrideRecords.format(record));
 }
 

@@ -13,7 +13,7 @@ import type { TagOverride } from '../../registry/records/leases/tag-override.ts'
 import type { RememberedService, RememberedStates } from '../checks/check-memory.ts';
 import type { RunningCheck } from '../checks/running-check.ts';
 import type { RegistrationStore } from '../store/registration-store.ts';
-import { type CatalogTags, catalogTagsIn, withCatalogTags } from './catalog-tags.ts';
+import { type CatalogTags, catalogTagsIn, tagsMark, withCatalogTags } from './catalog-tags.ts';
 import type { CheckReport } from './desired-records.ts';
 import { type LocalService, reportOf, Service, type Surroundings } from './local-service.ts';
 import { maintenanceReport, nodeSubject } from './maintenance.ts';
@@ -129,7 +129,8 @@ export class ServiceTable {
 
   /** The same for the tags that a client has set while this agent had no record, or has lost it since. */
   adoptOverride(key: string, { id, replaced, tags }: TagOverride): DesiredRecord | undefined {
-    return this.#adopt(key, id, { tags, replaced });
+    const chosen = chosenService(this.row(id));
+    return chosen && this.#adopt(key, id, { tags, replaced: replaced ?? tagsMark(chosen.definition.tags) });
   }
 
   #adopt(key: string, id: string, tags: CatalogTags | undefined): DesiredRecord | undefined {

@@ -19,8 +19,8 @@ export const tagOverrideRecords = declareRecord({
   schema: v.object({
     id: v.string(),
     tags: v.array(v.string()),
-    /** The `tagsMark` of the tags that they replace. */
-    replaced: v.string(),
+    /** The `tagsMark` of the tags that they replace. Absent if the cluster did not know those. */
+    replaced: v.optional(v.string()),
   }),
   unreadable: 'absent',
 });

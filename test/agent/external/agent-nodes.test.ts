@@ -92,6 +92,18 @@ for (const isExpiredBefore of [false, true]) {
   });
 }
 
+test('a host that has stopped in order, and left no record, gets the tags that were set meanwhile', async (t) => {
+  const [other, agent] = [await serving(t), await serving(t)];
+  const request = { Node: 'host-b', SkipNodeUpdate: true, Service: { Service: 'cache', Tags: ['primary'] } };
+  t.like(await put(other, 'catalog/register', request), { status: 200 });
+  t.false([...other.cluster.keys.keys()].some((key) => /^\/rollcall\/(services|nodes)\/.*host-b/.test(key)));
+  agent.cluster.etcd.put(override, `${other.cluster.keys.get(override.replace('host-a', 'host-b')).value}`);
+  await agent.register(cache);
+  t.deepEqual(await tagsAfter(agent, auditMs), [['primary'], ['primary']]);
+  const external = { ...request, Service: { Service: 'cache', Port: 6379 } };
+  t.like(await put(other, 'catalog/register', external), { status: 400 }, 'a registration still needs its node');
+});
+
 test('they stay when the file is read again, until the file has other tags or loses the flag', async (t) => {
   const agent = await serving(t);
   const file = (fields: object) => agent.file('cache.json', JSON.stringify({ service: { ...cache, ...fields } }));
