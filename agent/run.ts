@@ -206,7 +206,7 @@ async function superviseChild(supervised: Supervised, signals: SignalRelay): Pro
   if (stopSignal !== undefined) await endLeftovers({ clock, mark, signal: stopSignal, patienceMs: flags.stopTimeout });
   isOver = true;
   kill?.cancel();
-  await service.close();
+  await service.close({ hasFailed: exitCode !== 0 && !isDraining });
   return exitCode;
 }
 

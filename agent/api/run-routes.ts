@@ -31,7 +31,7 @@ export function addRunRoutes(router: Routes, { bodies, control }: ControlOptions
     setJsonBody(context, { ...facts(), standing } satisfies RunAnswer);
   });
   router.delete(`${runPath}/:wrapper`, writes('per change'), async (context) => {
-    await control.runs.end(context.params.wrapper!, callerOf(context).permit);
+    await control.runs.end(context.params.wrapper!, { hasFailed: 'failed' in context.query }, callerOf(context).permit);
     answerDone(context);
   });
 }

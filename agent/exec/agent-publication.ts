@@ -11,7 +11,7 @@ import { formatDuration } from '../../common/runtime/units.ts';
 import { namedProtocol } from '../../registry/records/instances/named-ports.ts';
 import type { DefinitionFields, ServiceDefinition } from '../definitions/service-definition.ts';
 import { notYetRegistered, type Standing } from '../publish/standing.ts';
-import type { AgentFacts, RunReport } from '../sources/run-messages.ts';
+import type { AgentFacts, Ending, RunReport } from '../sources/run-messages.ts';
 import type { LocalService } from '../state/local-service.ts';
 import { AgentRefusal, type LocalAgent } from './local-agent.ts';
 import { deferredPauseMs, type Publication, type PublicationParts } from './publication.ts';
@@ -79,12 +79,12 @@ export class AgentPublication implements Publication {
     });
   }
 
-  async close(patienceMs: number): Promise<void> {
+  async close(patienceMs: number, ending: Ending): Promise<void> {
     const { agent, clock, log } = this.#options;
     const sent = this.#task.stop();
     if (this.#sent === undefined) return;
     // A report that arrived after the removal would register the instance again.
-    const removed = sent.then(() => agent.end(this.#wrapper));
+    const removed = sent.then(() => agent.end(this.#wrapper, ending));
     await withDeadline(clock, patienceMs, removed).catch((error: unknown) => {
       if (!this.#wasAccepted) return;
       log.warn('could not deregister; the agent removes the instance by itself', { error: messageOf(error) });

@@ -11,6 +11,7 @@ import { readKeys } from '../../registry/publish/record-calls.ts';
 import { Registrar } from '../../registry/publish/registrar.ts';
 import { parseInstance } from '../../registry/records/layouts/key-layout.ts';
 import { notYetRegistered, type Standing } from '../publish/standing.ts';
+import { type Ending, endingNote } from '../sources/run-messages.ts';
 import { drainingRecords } from '../state/desired-records.ts';
 import { deferredPauseMs, type Publication, type PublicationParts } from './publication.ts';
 
@@ -82,8 +83,11 @@ export class LeasePublication implements Publication {
     return this.#registrar.idle();
   }
 
-  close(patienceMs: number): Promise<void> {
+  close(patienceMs: number, ending: Ending): Promise<void> {
+    const { node, table } = this.#options;
     void this.#claim.stop();
+    for (const key of ending.hasFailed ? table.records().keys() : [])
+      this.#registrar.explainDeletion(key, endingNote(node, ending));
     return this.#registrar.stop(patienceMs).catch((error: unknown) =>
       this.#options.log.warn('could not deregister; the registration expires with its lease', {
         error: messageOf(error),

@@ -8,7 +8,7 @@ import { isMapping } from '../../common/runtime/parsed-values.ts';
 import type { ClientTls } from '../../common/tls/client-tls.ts';
 import { apiEntries, entryTarget, type ShownEntry } from '../../registry/kv/api-entries.ts';
 import { filteredHeader } from '../requests/caller.ts';
-import { type AgentFacts, type RunAnswer, type RunReport, runPath } from '../sources/run-messages.ts';
+import { type AgentFacts, type Ending, type RunAnswer, type RunReport, runPath } from '../sources/run-messages.ts';
 
 const timeoutMs = 2_000;
 const answerBytesMax = 64 * 1024;
@@ -25,7 +25,7 @@ export interface LocalAgent {
   facts(): Promise<AgentFacts>;
   announce(report: RunReport): Promise<void>;
   report(wrapper: string, report: RunReport): Promise<RunAnswer>;
-  end(wrapper: string): Promise<void>;
+  end(wrapper: string, ending: Ending): Promise<void>;
   /** Consul's keys below a prefix. It refuses a list of which ACLs have hidden a part. */
   readKeys(prefix: string): Promise<readonly ShownEntry[]>;
 }
@@ -76,7 +76,8 @@ export function localAgent({ address, tls, token }: AgentPlace): LocalAgent {
       if (!isMapping(answer.standing)) throw stranger();
       return answer as RunAnswer;
     },
-    end: async (wrapper) => void (await ask({ method: 'DELETE', path: `${runPath}/${wrapper}` })),
+    end: async (wrapper, { hasFailed }) =>
+      void (await ask({ method: 'DELETE', path: `${runPath}/${wrapper}${hasFailed ? '?failed' : ''}` })),
     readKeys: async (prefix) =>
       apiEntries(await ask({ method: 'GET', path: entryTarget(prefix, { recurse: '' }), isOfKeys: true })),
   };

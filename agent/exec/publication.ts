@@ -3,6 +3,7 @@
 // decides what is published, and when.
 
 import type { Standing } from '../publish/standing.ts';
+import type { Ending } from '../sources/run-messages.ts';
 import type { ServiceTable } from '../state/service-table.ts';
 
 /** While another process is registered as this instance: the time between two attempts to take over. */
@@ -29,5 +30,5 @@ export interface Publication {
   /** Takes the instance out of the answers. Resolves when the cluster has that, perhaps never. */
   drain(): Promise<void>;
   /** Deregisters. Never rejects. */
-  close(patienceMs: number): Promise<void>;
+  close(patienceMs: number, ending: Ending): Promise<void>;
 }

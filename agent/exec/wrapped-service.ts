@@ -12,6 +12,7 @@ import type { ProbeFor } from '../checks/create-probe.ts';
 import { ProbeGate } from '../checks/probe-gate.ts';
 import { usesTcp } from '../definitions/port-check.ts';
 import type { ServiceDefinition } from '../definitions/service-definition.ts';
+import type { Ending } from '../sources/run-messages.ts';
 import type { LocalService } from '../state/local-service.ts';
 import { ServiceTable } from '../state/service-table.ts';
 import { noRegistrationStore } from '../store/registration-store.ts';
@@ -104,10 +105,10 @@ export class WrappedService {
   }
 
   /** Deregisters. Never rejects. */
-  async close(): Promise<void> {
+  async close(ending: Ending): Promise<void> {
     this.#end();
     this.#table.stop();
-    await this.#publication.close(clusterPatienceMs);
+    await this.#publication.close(clusterPatienceMs, ending);
   }
 
   #end(): void {

@@ -4,6 +4,8 @@
 import * as v from 'valibot';
 import * as field from '../../common/records/fields.ts';
 import { checkStatuses } from '../../registry/records/instances/instance.ts';
+import type { ChangeNote } from '../../registry/records/journal/change-note.ts';
+import { holderText } from '../../registry/records/leases/lease-record.ts';
 import type { Standing } from '../publish/standing.ts';
 
 /** GET gives an `AgentFacts`, and PUT announces a port. Below it, each wrapper has a random name of its own. */
@@ -37,4 +39,15 @@ export type RunReport = field.Value<typeof runReportSchema>;
 
 export interface RunAnswer extends AgentFacts {
   readonly standing: Standing;
+}
+
+export interface Ending {
+  /** The process has exited with an error that no request to stop has caused. */
+  readonly hasFailed: boolean;
+}
+
+/** A supervisor starts a process again that has failed, and nobody has decided that it should get clients then. */
+export function endingNote(node: string, { hasFailed }: Ending): ChangeNote {
+  const by = holderText({ node, holder: 'run' });
+  return hasFailed ? { by, why: 'its process has failed', keepsDrain: true } : { by, why: 'its process has ended' };
 }

@@ -4,7 +4,6 @@
 
 import * as v from 'valibot';
 import { formatDuration } from '../../common/runtime/units.ts';
-import { holderText } from '../../registry/records/leases/lease-record.ts';
 import { requestSource } from '../definitions/consul-registration.ts';
 import { FieldReader, formatProblem } from '../definitions/field-reader.ts';
 import { readService } from '../definitions/read-service.ts';
@@ -16,7 +15,7 @@ import type { Registered } from '../state/row.ts';
 import type { ServiceTable } from '../state/service-table.ts';
 import type { ApiSource } from './api-source.ts';
 import { type Permit, registrationNeeds, stateOf, subjectNeeds } from './local-needs.ts';
-import { type RunReport, runReportSchema } from './run-messages.ts';
+import { type Ending, endingNote, type RunReport, runReportSchema } from './run-messages.ts';
 
 const drainReason = 'rollcall run is stopping the process';
 const wrapperPattern = /^[a-z0-9]{1,64}$/;
@@ -81,12 +80,12 @@ export class RunSource {
   }
 
   /** Does nothing if another process has taken the id. */
-  async end(wrapper: string, permit?: Permit): Promise<void> {
+  async end(wrapper: string, ending: Ending, permit?: Permit): Promise<void> {
     const { node, registrations, table } = this.#options;
     const id = this.#serviceOf(aliveCheckId(wrapper));
     permit?.(...(id === undefined ? [] : subjectNeeds(stateOf(table, node), id)));
     if (id === undefined) return;
-    await registrations.deregister(id, { by: holderText({ node, holder: 'run' }), why: 'its process has ended' });
+    await registrations.deregister(id, endingNote(node, ending));
   }
 
   #serviceOf(aliveId: string): string | undefined {

@@ -252,7 +252,7 @@ export class PublishedKeys {
 
   async delete(key: string, leaseId: bigint): Promise<void> {
     const { counters, log, service, written } = this.#options;
-    const keepsDrain = this.#reasons.get(key)?.keepsDrain ?? (await this.#drains.outlastsRemoval(key));
+    const keepsDrain = await this.#keepsDrain(key);
     const revision = await this.#write(deleteOwned(service, key, { leaseId, note: this.#noteFor(key, keepsDrain) }));
     this.#drains.deleted(key, { keepsDrain });
     written.at(revision, key);
@@ -266,8 +266,11 @@ export class PublishedKeys {
 
   /** Before a lease is revoked: deletes the instances whose drains would otherwise end with it, although they must go on. */
   async keepDrains(leaseId: bigint): Promise<void> {
-    for (const key of [...this.#known.keys()])
-      if (await this.#drains.outlastsRemoval(key)) await this.delete(key, leaseId);
+    for (const key of [...this.#known.keys()]) if (await this.#keepsDrain(key)) await this.delete(key, leaseId);
+  }
+
+  async #keepsDrain(key: string): Promise<boolean> {
+    return this.#reasons.get(key)?.keepsDrain ?? this.#drains.outlastsRemoval(key);
   }
 
   #noteFor(key: string, keepsDrain: boolean): RequestOp | undefined {

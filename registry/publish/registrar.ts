@@ -196,11 +196,11 @@ export class Registrar {
    */
   async stop(timeoutMs: number): Promise<void> {
     if (this.#task.isStopped) return;
-    const { clock, holder, isShuttingDown } = this.#options;
+    const { clock, holder } = this.#options;
     const leaseId = this.#lease.id;
     this.#halt();
     // The end of an agent's lease ends no drain anyway. After a failure, the revocation reports the cause.
-    if (isShuttingDown !== undefined && leaseId !== undefined && holder?.name !== agentHolder)
+    if (leaseId !== undefined && holder?.name !== agentHolder)
       await atMost(
         clock,
         timeoutMs / 2,

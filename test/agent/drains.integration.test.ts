@@ -137,7 +137,7 @@ test('the drain of a container outlasts its restart at another port, and ends wi
   await becomes('registry/drained');
 });
 
-test('a drain outlasts a "run" that is killed, but not one that is stopped', async (t) => {
+test('a drain outlasts a "run" that is killed or whose program crashes, but not one that is stopped', async (t) => {
   const { becomes, endpoints, etcd, offeredSince, run } = await site(t);
   const flags = [endpoints, '--node=a', '--service=web', '--id=x', '--address=192.0.2.1', '--check=none', '--drain=0s'];
   // The command ends with its wrapper.
@@ -157,6 +157,9 @@ test('a drain outlasts a "run" that is killed, but not one that is stopped', asy
   await run('service drain web x');
   const start = await etcd.revision();
   await first.end('SIGKILL');
+  await becomes('services');
+  const crashes = ['run', ...flags, '--port=82', '--', 'sh', '-c', 'sleep 2; kill -9 $$'];
+  t.like(await spawnRollcall(t, crashes).ended, { code: 137 });
   await becomes('services');
   const second = wrap(81);
   await becomes('services', 'web/a~x');
