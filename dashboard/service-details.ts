@@ -55,7 +55,7 @@ export function serviceDetails(question: DetailsQuestion): Omit<ServiceDetails, 
   const { catalog, entries, label, leases, nowMs, troubles } = question;
   const service = catalog.service(label);
   // The service's policy decides whether instances with a warning count as available.
-  const answered = service && asAnswered(service, catalog.routing.policyOf(service.label));
+  const answered = service && asAnswered(service, catalog);
   const known = [...(answered?.members() ?? [])];
   const failed = catalog.failed.instances(label).map(({ instance }) => instance);
   const { instances, gone } = explain({

@@ -45,7 +45,7 @@ function zoneFacts(catalog: Catalog): ZoneFacts[] {
   };
   for (const { zone } of catalog.nodes()) if (zone !== undefined) of(zone).nodes++;
   for (const service of catalog.services()) {
-    for (const { instance } of asAnswered(service, catalog.routing.policyOf(service.label)).members()) {
+    for (const { instance } of asAnswered(service, catalog).members()) {
       if (instance.zone === undefined) continue;
       const counts = of(instance.zone);
       counts.total++;

@@ -11,6 +11,7 @@ import { labelOfService } from '../registry/records/names/dns-label.ts';
 import { everyService } from '../registry/records/routing/routing-keys.ts';
 import { rulesRecords, type ServiceRules } from '../registry/records/routing/service-rules.ts';
 import { asAnswered } from '../registry/resolve/selector.ts';
+import { withFallbackMark } from '../registry/resolve/split-parts.ts';
 import { splitRefusals } from '../registry/resolve/split-review.ts';
 import type { Dashboard, PageCaller } from './dashboard.ts';
 import { toChangeInstance } from './page-needs.ts';
@@ -37,7 +38,9 @@ export async function changeSplit(caller: PageCaller, view: View, { label, split
   const entry = label === labelOfService(label) ? catalog.service(label) : undefined;
   if (entry === undefined) throw new ApiError(Status.NOT_FOUND, 'this service has no instance');
   const common = catalog.routing.rules.splitOf(everyService);
-  const instances = [...asAnswered(entry, catalog.routing.policyOf(label)).members()].map(({ instance }) => instance);
+  const instances = Array.from(asAnswered(entry, catalog).members(), ({ instance }) =>
+    withFallbackMark(instance, catalog.routing.policyOf(label)),
+  );
   const conflict = new ApiError(Status.ABORTED, 'the split has changed in the meantime: cancel, and look at it again');
   const patchOf = (stored: StoredRecord<ServiceRules> | undefined): Patch<ServiceRules> => {
     const before = stored?.record.split ?? common;

@@ -13,7 +13,7 @@ import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { everyService } from '../../registry/records/routing/routing-keys.ts';
 import { chainProblem } from '../../registry/records/routing/service-alias.ts';
 import { splitText } from '../../registry/records/routing/split.ts';
-import { byService, emptiedServices } from '../../registry/resolve/split-parts.ts';
+import { byService, emptiedServices, withFallbackMark } from '../../registry/resolve/split-parts.ts';
 import { splitRefusals, splitWarnings } from '../../registry/resolve/split-review.ts';
 import { UsageIndex } from '../../registry/usage/callers.ts';
 import { ExitError } from '../exit-error.ts';
@@ -141,6 +141,7 @@ async function checkSplits(
 ): Promise<Objection[]> {
   const common = plans.find(({ service }) => service === everyService)?.after;
   const haveOwn = new Set(plans.filter(({ after }) => after.rules?.split).map(({ service }) => service));
+  const policies = new Map(plans.map(({ after, service }) => [service, after.policy]));
   const found: Objection[] = [];
   let remoteChecks = 0;
   for (const plan of plans) {
@@ -152,10 +153,11 @@ async function checkSplits(
       const text = `without a split of its own, it has that of '*' (${splitText(split)}), which hides every available instance`;
       return emptiedServices(split, divided).map(() => text);
     };
-    let divided =
-      service === everyService
-        ? [...instances].flatMap(([label, members]) => (haveOwn.has(label) ? [] : members))
-        : (instances.get(service) ?? []);
+    const labels = service === everyService ? [...instances.keys()].filter((it) => !haveOwn.has(it)) : [service];
+    let divided: readonly Instance[] = labels.flatMap((label) => {
+      const policy = policies.get(label) ?? common?.policy;
+      return (instances.get(label) ?? []).map((instance) => withFallbackMark(instance, policy));
+    });
     const failsOver = service !== everyService && (after.policy ?? common?.policy)?.failover.length;
     if (failsOver && refusalsFor(divided).length > 0 && remoteChecks++ < remoteChecksMax)
       divided = await readDivided(session, service);

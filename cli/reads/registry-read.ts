@@ -19,6 +19,7 @@ import {
 } from '../../registry/records/layouts/key-layout.ts';
 import { heldKey, heldPrefix } from '../../registry/records/leases/held-record.ts';
 import { policyRecords } from '../../registry/records/routing/service-policy.ts';
+import { rulesRecords } from '../../registry/records/routing/service-rules.ts';
 import { asAnswered } from '../../registry/resolve/selector.ts';
 import { askCluster } from '../cluster-call.ts';
 import { ifAllowed } from '../exit-error.ts';
@@ -66,16 +67,14 @@ export async function readRegistry(
   const layout = rollcallLayout();
   const { rows, revision } = await readServiceRows(session, service);
   const routing = await Promise.all(
-    [policyRecords.prefix, intentionRecords.prefix, ...prefixes].map((prefix) =>
+    [policyRecords.prefix, rulesRecords.prefix, intentionRecords.prefix, ...prefixes].map((prefix) =>
       readRowsIfAllowed(session, prefix, revision),
     ),
   );
   const catalog = new Catalog([layout, ...layouts]);
   catalog.load(layout, [...routing.flat(), ...rows], revision);
   const leases = new Map(rows.map(({ key, lease }) => [key.toString(), lease]));
-  const answered = [...catalog.services()].flatMap((entry) => [
-    ...asAnswered(entry, catalog.routing.policyOf(entry.label)).members(),
-  ]);
+  const answered = [...catalog.services()].flatMap((entry) => [...asAnswered(entry, catalog).members()]);
   const instances = answered.map((entry): ListedInstance => {
     const { instance } = entry;
     const isHeld = instance.hold !== undefined;

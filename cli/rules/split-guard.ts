@@ -7,7 +7,7 @@ import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { everyService, policyName } from '../../registry/records/routing/routing-keys.ts';
 import { type Split, splitText } from '../../registry/records/routing/split.ts';
 import { everyInstance } from '../../registry/resolve/selector.ts';
-import { emptiedServices } from '../../registry/resolve/split-parts.ts';
+import { emptiedServices, withFallbackMark } from '../../registry/resolve/split-parts.ts';
 import { splitRefusals, splitWarnings } from '../../registry/resolve/split-review.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { readAllLayouts } from '../reads/all-layouts.ts';
@@ -28,15 +28,19 @@ export interface Guarded {
  */
 export async function readDivided(session: Session, service: string): Promise<readonly Instance[]> {
   if (service === everyService) {
-    const { own } = (await readRoutingIfAllowed(session)).table.rules;
-    const all = (await readAllLayouts(session)).instances.map(({ instance }) => instance);
-    return all.filter((instance) => own.get(labelOfService(instance.service))?.split === undefined);
+    const { table } = await readRoutingIfAllowed(session);
+    return (await readAllLayouts(session)).instances.flatMap(({ instance }) => {
+      const label = labelOfService(instance.service);
+      return table.rules.own.get(label)?.split === undefined ? withFallbackMark(instance, table.policyOf(label)) : [];
+    });
   }
-  const { tiers } = await placeInstances(session, service, everyInstance);
+  const { policy, tiers } = await placeInstances(session, service, everyInstance);
   for (const { datacenter, problem } of tiers) {
     if (problem !== undefined) session.out.complain(`Warning: cannot read ${datacenter}: ${problem}`);
   }
-  return tiers.flatMap(({ instances, zone }) => (zone === undefined ? instances : []));
+  return tiers
+    .flatMap(({ instances, zone }) => (zone === undefined ? instances : []))
+    .map((instance) => withFallbackMark(instance, policy));
 }
 
 /** Resolves with the instances that it has read. */

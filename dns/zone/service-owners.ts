@@ -219,7 +219,7 @@ function serviceTypeRecords({ zone, registry, remote }: Sources, name: Name): An
   const records: AnswerRecord[] = [];
   const catalog = registry.list('everything');
   for (const entry of catalog?.services() ?? []) {
-    const { serving } = asAnswered(entry, catalog!.routing.policyOf(entry.label));
+    const { serving } = asAnswered(entry, catalog!);
     const transports = new Set(
       serving.filter(({ instance }) => registry.sees(instance)).map(({ instance }) => transportOf(instance)),
     );

@@ -64,7 +64,7 @@ export function serviceHealth(
   const isMeant = ({ instance }: { instance: Instance }): boolean =>
     !isExact || instance.service.toLowerCase() === name.toLowerCase();
   const entry = catalog.service(label);
-  const members = [...((entry && asAnswered(entry, catalog.routing.policyOf(label)))?.members() ?? [])].filter(isMeant);
+  const members = [...((entry && asAnswered(entry, catalog))?.members() ?? [])].filter(isMeant);
   const instances = members.map(({ instance }) => instance);
   const unchecked = new Set(members.filter(isUnchecked).map(({ instance }) => instance.slot));
   const failed = catalog.failed.instances(label).flatMap((member) => (isMeant(member) ? member.instance : []));

@@ -145,9 +145,11 @@ export function hasLastResort({ nodeWarning, warning }: ServicePolicy): boolean 
 }
 
 /** For listings of one datacenter: the whole service as its clients get it, if none fails over. */
-export function asAnswered(entry: ServiceEntry, policy: ServicePolicy = policyDefaults): Selection {
+export function asAnswered(entry: ServiceEntry, { routing }: Pick<Catalog, 'routing'>): Selection {
+  const [policy = policyDefaults, split] = [routing.policyOf(entry.label), routing.rules.splitOf(entry.label)];
   const usual = withWarnings(entry.whole(), policy, false);
-  return hasLastResort(policy) && usual.serving.length === 0 ? withWarnings(entry.whole(), policy, true) : usual;
+  const isServed = usual.serving.some(({ instance }) => !isHiddenBy(split, instance));
+  return hasLastResort(policy) && !isServed ? withWarnings(entry.whole(), policy, true) : usual;
 }
 
 /** The members that a split does not hide, or all if it hides each. They decide how clients of the name are served. */

@@ -4,6 +4,7 @@
 import { grouped } from '../../common/runtime/grouped.ts';
 import { type Instance, isServing } from '../records/instances/instance.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
+import { policyDefaults, type ServicePolicy, warningRuleOf } from '../records/routing/service-policy.ts';
 import { isHiddenBy, remainderOf, type Split, type TagShare, tagShareOf } from '../records/routing/split.ts';
 import { sharesOf } from './shares.ts';
 
@@ -20,9 +21,15 @@ export function partName(tag: string): string {
   return tag || '(others)';
 }
 
+/** Marks an instance that clients would get if a split hid the others. */
+export function withFallbackMark(instance: Instance, policy: ServicePolicy = policyDefaults): Instance {
+  const isFallback = instance.status === 'warning' && warningRuleOf(policy, instance) === 'last';
+  return isFallback ? { ...instance, isFallback } : instance;
+}
+
 /** The labels of the services that have available instances, all of which the split hides. */
 export function emptiedServices(split: Split, instances: readonly Instance[]): string[] {
-  return [...byService(instances.filter(isServing))]
+  return [...byService(instances.filter((instance) => isServing(instance) || instance.isFallback))]
     .filter(([, members]) => members.every((instance) => isHiddenBy(split, instance)))
     .map(([label]) => label);
 }

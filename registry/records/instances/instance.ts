@@ -93,6 +93,8 @@ export interface Instance extends ConsulDetails, HoldTerms, Locality, NamedPorts
   readonly isTwinInMaintenance?: true;
   /** It has a warning, and the policy of its service returns it. Never stored with it. */
   readonly isAdmitted?: true;
+  /** It has a warning, and the policy returns it if no other instance serves. Never stored with it. */
+  readonly isFallback?: true;
   /** The split of its service hides it from the name that was asked for. Never stored with it. */
   readonly isHidden?: true;
   /** Only if it is in another one (remote-reading.ts). Never stored with it. */

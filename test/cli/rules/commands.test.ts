@@ -83,6 +83,17 @@ test.serial('bad input names its cause and changes nothing', async (t) => {
   t.is((await run('service rules set bad --tag-header X-V --protocol http')).stderr, '');
 });
 
+test.serial('a canary can be hidden while the others have a warning, which then count as available', async (t) => {
+  await register('warm/new', 1, 'canary');
+  await ok(`put /rollcall/services/warm/old ${JSON.stringify({ address: '127.0.0.1', port: 2, status: 'warning' })}`);
+  await ok('service policy set warm --warning skip');
+  t.regex((await run('service split warm canary=0')).stderr, /hides every available instance of warm/);
+  await ok('service policy remove warm');
+  t.like(await run('service split warm canary=0'), { exitCode: 0 });
+  t.regex(await ok('service resolve warm'), /^127\.0\.0\.1:2\b/);
+  t.like(await run('service wait warm old --timeout=0s'), { exitCode: 0 });
+});
+
 test.serial("rules of '*' are marked, and a removal does not expose a split that hides everything", async (t) => {
   await register('own/a', 1, 'old');
   await ok('service split own old=100');
