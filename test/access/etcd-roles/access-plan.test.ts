@@ -39,7 +39,9 @@ test('an agent gets its node record, and its own instances of each service', (t)
     `add user ${role}`,
     `grant role ${role} ${role}`,
   ]);
-  const [, , , , own, , , , , , , db] = wanted.roles.get(role)!;
+  const [own, db] = ['/rollcall/nodes/', '/rollcall/services/db/'].map((prefix) =>
+    wanted.roles.get(role)!.find(({ key }) => `${key}`.startsWith(prefix)),
+  );
   t.is(own!.rangeEnd.length, 0, 'host-a1 is another node');
   const covers = (key: string): boolean =>
     Buffer.from(key).compare(db!.key) >= 0 && Buffer.from(key).compare(db!.rangeEnd) < 0;

@@ -126,12 +126,14 @@ export class TrafficInvariants {
       const shown = way === 'addresses' && used.length > 0 ? used : [...used, ...placesOf('reserve')];
       const broken = (rule: string) => () =>
         `${name.tag === undefined ? rule : rules.tagged}: ${this.#reader.name} has the ${way} [${given}], not [${shown}], for ${JSON.stringify({ ...name, split })}`;
-      const isShown = (place: string): boolean => shown.includes(place);
-      demand(given.every(isShown), broken(rules.hidden));
-      // One answer has the addresses of one side.
-      const due = way === 'addresses' ? sidesOf(available, split).filter((side) => side.every(isShown)) : [shown];
       demand(
-        shown.length === 0 || due.some((side) => side.every((place) => given.includes(place))),
+        given.every((place) => shown.includes(place)),
+        broken(rules.hidden),
+      );
+      // One answer has the addresses of exactly one side.
+      const due = way === 'addresses' && shown.length > 0 ? sidesOf(available, split) : [shown];
+      demand(
+        due.some((places) => new Set(places).symmetricDifference(new Set(given)).size === 0),
         broken(rules.split),
       );
       // The balancer also turns to the reserve while it avoids the others.
