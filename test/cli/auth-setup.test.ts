@@ -165,6 +165,7 @@ async function leastPrivilege(t: ExecutionContext, endpoint: string): Promise<vo
   t.deepEqual(external.stdout.trim().split('\n'), [
     'role rollcall-agent-host-a: may write /rollcall/nodes/printer',
     'role rollcall-agent-host-a: may write /rollcall/services/mail/printer~*',
+    'role rollcall-agent-host-a: may write /rollcall/registry/tags/printer/mail/*',
   ]);
   t.deepEqual([await register('printer', 'mail'), await register('printer', 'db')], [200, 403]);
   t.is(await register('other', 'mail'), 403);
