@@ -24,6 +24,7 @@ const notWritten = [
   '/rollcall/registry/notes/',
   '/rollcall/registry/drained/',
   '/rollcall/registry/drained-nodes/',
+  '/rollcall/registry/tags/',
   '/rollcall/usage/looks/',
   '/rollcall/usage/retired/',
   '/rollcall/registry/format',
