@@ -176,10 +176,12 @@ const ofHosts: Record<string, (host: World['hosts'][number], asked: Case, world:
         ? 'unknown'
         : bodies;
   },
-  async api(host, { policy, service, tag, way }, { namesOf }) {
+  async api(host, { instances, policy, service, tag, way }, { namesOf }) {
     const where = way === 'named' ? 'dc=dc2' : 'policy';
     // Without ?policy, Consul's clients say for themselves whether they take warnings.
-    const takesWarnings = way === 'named' && policy?.warning !== undefined;
+    const rule = policy?.warning ?? 'last';
+    const hasWarning = Object.values(instances).some(({ status }) => status === 'warning');
+    const takesWarnings = way === 'named' && hasWarning && rule !== 'skip';
     const response = await host.api(
       `/v1/health/service/${service}?${where}${takesWarnings ? '' : '&passing'}${tag ? `&tag=${tag}` : ''}`,
     );
@@ -187,8 +189,7 @@ const ofHosts: Record<string, (host: World['hosts'][number], asked: Case, world:
     const entries = (await response.json()) as { Service: { Port: number }; Checks: { Status: string }[] }[];
     const worst = (status: string) =>
       entries.filter(({ Checks }) => Checks.every((it) => it.Status === 'passing' || it.Status === status));
-    const taken =
-      policy?.warning === 'last' && takesWarnings && worst('passing').length > 0 ? worst('passing') : worst('warning');
+    const taken = rule === 'last' && takesWarnings && worst('passing').length > 0 ? worst('passing') : worst('warning');
     return namesOf(taken.map(({ Service }) => Service.Port));
   },
 };
