@@ -153,7 +153,7 @@ test('service split and explain warn of a program that reads the complete list o
 
   await fetch(`${site.api}/v1/health/service/web?passing`);
 
-  const warning = /ignores splits: a program on host-a/;
+  const warning = /has no percentages: a program on host-a/;
   await eventually('the warning', async () => warning.test((await site.must('service split web canary=0')).stderr));
   t.regex((await site.must('explain web')).stdout, warning);
 });
