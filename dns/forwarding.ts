@@ -78,7 +78,7 @@ const writers: Readonly<Record<ForwarderName, Writer>> = {
   ],
   bind: ({ zone }, addresses) => [
     '# /etc/bind/rollcall.conf; named.conf.local needs: include "/etc/bind/rollcall.conf";',
-    '# BIND orders address records itself, so only SRV records and virtual names follow splits and weights.',
+    '# BIND orders address records itself, so only SRV records and virtual names follow weights.',
     '# With "dnssec-validation auto", the options need:',
     `# validate-except { ${zone.all.map(({ domain }) => `"${domain}";`).join(' ')} };`,
     ...zone.all.flatMap(({ domain }) => [

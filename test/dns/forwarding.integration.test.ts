@@ -92,14 +92,12 @@ async function tryResolver(t: ExecutionContext, name: keyof typeof setups): Prom
     t.is((await digShort(resolver, `_many._tcp.service.${domain}`, 'SRV')).length, 60);
     t.regex(await dig(resolver, `nix.service.${domain}`), /status: NXDOMAIN/);
   }
-  // BIND sorts or shuffles all records, as the printed file says.
-  if (name === 'bind') return;
   const answers = (await dig(resolver, '+short', ...Array(100).fill('shop.service.rollcall.internal')))
     .trim()
     .split('\n');
-  const firsts = answers.filter((address, index) => index % 2 === 0 && address === canary);
-  t.is(answers.length, 200);
-  t.true(firsts.length >= 2 && firsts.length <= 10, `the canary of 5 % came first ${firsts.length} times in 100`);
+  const { length } = answers.filter((address) => address === canary);
+  t.is(answers.length, 100);
+  t.true(length >= 2 && length <= 10, `the canary of 5 % had ${length} of 100 answers`);
 }
 
 const programs = { dnsmasq: 'dnsmasq', unbound: 'unbound', bind: 'named', coredns: 'coredns' } as const;
