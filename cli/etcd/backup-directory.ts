@@ -9,10 +9,10 @@ import { hasHash, hashBytes } from '../../common/snapshot/integrity-hash.ts';
 
 const backupName = /^rollcall-\d{8}T\d{6}\.\d{3}Z\.db(?:\.part)?$/;
 
-/** Creates the directory if it is missing. */
-export async function newBackupPath(directory: string, nowMs: number): Promise<string> {
+/** Creates the directory if it is missing. A stale backup has another name, so it never takes the place of a good one. */
+export async function newBackupPath(directory: string, nowMs: number, isStale: boolean): Promise<string> {
   await makeDirectory(directory);
-  return join(directory, `rollcall-${new Date(nowMs).toISOString().replace(/[-:]/g, '')}.db`);
+  return join(directory, `rollcall-${new Date(nowMs).toISOString().replace(/[-:]/g, '')}${isStale ? '.stale' : ''}.db`);
 }
 
 export interface Pruned {

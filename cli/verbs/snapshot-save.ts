@@ -6,13 +6,14 @@ import type { ClusterClient } from '../../common/client/cluster-client.ts';
 import { consumeStream } from '../../common/client/service-stream.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { hasHash, hashBytes } from '../../common/snapshot/integrity-hash.ts';
-import { SnapshotRequest, type SnapshotResponse, StatusRequest } from '../../common/wire/api/generated/messages.ts';
+import { SnapshotRequest, type SnapshotResponse } from '../../common/wire/api/generated/messages.ts';
 import { newBackupPath, pruneBackups } from '../etcd/backup-directory.ts';
 import { beginDownload, type Download, isDirectory } from '../etcd/download.ts';
+import { requireCurrent, snapshotSources } from '../etcd/snapshot-sources.ts';
 import { badArgs, exitCodes, orExit } from '../exit-error.ts';
 import { sizeText } from '../format/go-number.ts';
 import type { Session } from '../session.ts';
-import { defineVerb, integerFlag } from '../verb.ts';
+import { defineVerb, flag, integerFlag } from '../verb.ts';
 
 /** Bytes that were received but not written yet; above this, the server is asked to pause. */
 const waitingBytesMax = 4 * 1024 * 1024;
@@ -23,9 +24,13 @@ export const snapshotSave = defineVerb({
   name: 'snapshot save',
   usage: 'FILE | - | --keep N DIR',
   summary: "saves one member's state to a file",
-  details: 'Of several endpoints, the most current member is asked first. "-" writes to standard output.',
-  options: { keep: integerFlag('save a new file in DIR, and keep the newest N that are whole') },
-  async run({ args, given, session, values: { keep } }) {
+  details:
+    'The member must confirm with its leader that it has every acknowledged write. "-" writes to standard output.',
+  options: {
+    keep: integerFlag('save a new file in DIR, and keep the newest N that are whole'),
+    stale: flag('also save from a member without a leader, which may lack writes; removes no older file'),
+  },
+  async run({ args, given, session, values: { keep, stale } }) {
     const [target, ...others] = args;
     if (target === undefined || others.length > 0) throw badArgs('snapshot save expects one argument <filename>');
     if (given.has('keep') && (keep < 1 || target === standardOutput)) {
@@ -37,12 +42,12 @@ export const snapshotSave = defineVerb({
     const { clock, out } = session;
     // Has no deadline unless one was given, because the duration depends on the amount of data.
     const timeoutMs = given.has('command-timeout') ? session.global.commandTimeout : undefined;
-    const path = keep > 0 ? await orExit(newBackupPath(target, clock.wallMs()), exitCodes.io) : target;
-    const version = await orExit(saveFromAny(session, path, timeoutMs), exitCodes.interrupted);
+    const path = keep > 0 ? await orExit(newBackupPath(target, clock.wallMs(), stale), exitCodes.io) : target;
+    const version = await orExit(saveFromAny(session, { path, timeoutMs, stale }), exitCodes.interrupted);
     if (path === standardOutput) return 0;
     out.write(`Snapshot saved at ${path}\n`);
     if (version !== '') out.write(`Server version ${version}\n`);
-    if (keep === 0) return 0;
+    if (keep === 0 || stale) return 0;
     const { removed, damaged } = await orExit(pruneBackups(target, path, keep), exitCodes.io);
     for (const file of removed) out.write(`Removed ${file}\n`);
     for (const file of damaged) out.complain(`Warning: ${file} is damaged or unreadable, and does not count`);
@@ -50,8 +55,14 @@ export const snapshotSave = defineVerb({
   },
 });
 
+interface Saving {
+  readonly path: string;
+  readonly timeoutMs: number | undefined;
+  readonly stale: boolean;
+}
+
 /** Returns the server's storage version; empty before etcd 3.6. */
-async function saveFromAny(session: Session, path: string, timeoutMs: number | undefined): Promise<string> {
+async function saveFromAny(session: Session, { path, stale, timeoutMs }: Saving): Promise<string> {
   const { out } = session;
   const sources = await snapshotSources(session);
   let isPrinted = false;
@@ -64,10 +75,11 @@ async function saveFromAny(session: Session, path: string, timeoutMs: number | u
     async discard() {},
   };
   for (let index = 0; ; index++) {
-    const { client, endpoint, lacksLeader } = sources[index]!;
-    if (lacksLeader) out.complain(`Warning: ${endpoint} has no leader, so its state may be old`);
+    const source = sources[index]!;
+    const { client, endpoint } = source;
     const download = path === standardOutput ? printing : await beginDownload(path);
     try {
+      if (!stale) await requireCurrent(session, source);
       const version = await new Fetching({ client, out }, download).run(timeoutMs);
       await download.complete();
       return version;
@@ -169,39 +181,4 @@ class Fetching {
       throw new Error(`sha256 checksum does not match what was received [bytes: ${this.#received}]`);
     }
   }
-}
-
-interface SnapshotSource {
-  readonly endpoint: string;
-  readonly client: ClusterClient;
-  /** Known only if there was a choice. */
-  readonly lacksLeader?: boolean;
-}
-
-/**
- * Decides from which members a snapshot is taken. A member that is cut off still gives one, of an old state, so those
- * that have a leader come first, and of them the one with the longest log. The best one first. Rejects if none
- * answers, or if they are of different clusters.
- */
-async function snapshotSources(session: Session): Promise<readonly SnapshotSource[]> {
-  const { endpoints, out } = session;
-  if (endpoints.length === 1) return [{ endpoint: endpoints[0]!, client: session.client }];
-  const asked = await Promise.all(
-    endpoints.map(async (endpoint) => {
-      const client = session.connect([endpoint]);
-      try {
-        const { header, leader, raftIndex } = await client.status(StatusRequest.create(), session.call());
-        return [{ endpoint, client, lacksLeader: leader === 0n, cluster: header?.clusterId, index: Number(raftIndex) }];
-      } catch (error) {
-        out.complain(`Warning: ${endpoint} does not answer: ${messageOf(error)}`);
-        return [];
-      }
-    }),
-  );
-  const sources = asked.flat();
-  if (sources.length === 0) throw new Error(`none of the endpoints answers [${endpoints.join(' ')}]`);
-  if (new Set(sources.map(({ cluster }) => cluster)).size > 1) {
-    throw new Error(`the endpoints belong to different clusters [${endpoints.join(' ')}]`);
-  }
-  return sources.sort((a, b) => Number(a.lacksLeader) - Number(b.lacksLeader) || b.index - a.index);
 }

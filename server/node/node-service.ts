@@ -90,7 +90,8 @@ export function nodeService(parts: NodeServiceParts): NodeService {
     rows,
     openSpool,
     scrubbed: () => compactor.scrub(),
-    onSent: async () => options.recordBackup?.(clock.wallMs()),
+    // The state of a member without a leader may be old, so it must not silence the warning of an old backup.
+    onSent: async () => (raft.workingLeader === 0n ? undefined : options.recordBackup?.(clock.wallMs())),
     log,
   });
   const leaderRequirement = new LeaderRequirement({
