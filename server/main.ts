@@ -31,7 +31,8 @@ import { ignoredFlags } from './bootstrap/ignored-flags.ts';
 import { serverNames, systemNames } from './bootstrap/node-names.ts';
 import { openDashboardPort } from './dashboard/dashboard-port.ts';
 import { type NodeDashboard, nodeDashboard } from './dashboard/node-dashboard.ts';
-import { ClusterIsFull, planFirstStart } from './first-start.ts';
+import { ClusterIsFull, planEnvironment, planFirstStart } from './first-start.ts';
+import { forcedStart } from './forced-start.ts';
 import { hadNotStarted } from './join/core-entry.ts';
 import { type EnteredCluster, enterCluster } from './join/enter-cluster.ts';
 import { HostConnections } from './join/host-connections.ts';
@@ -136,6 +137,9 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningMember>
   const names = config.srvResolver === '' ? systemNames() : await serverNames(config.srvResolver);
   const peerTls = await openPeerTls(config.peerTls, names, environment);
   const links = new PeerLinks({ config, names, tls: peerTls.dialer, environment, metrics });
+  const forcing = config.forceNewCluster
+    ? forcedStart(files.forceMark, planEnvironment(config, names, environment, peerTls.dialer))
+    : undefined;
   let isFirstStart = false;
   const node = await openCoreNode({
     ...config.node,
@@ -152,7 +156,7 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningMember>
     bootstrap: {
       name: config.name,
       clusterToken: config.bootstrap.clusterToken,
-      forceNewCluster: config.forceNewCluster,
+      forceNewCluster: forcing,
       plan: async () => {
         isFirstStart = true;
         return entered?.place ?? planFirstStart(config, names, environment, peerTls.dialer);
@@ -200,6 +204,7 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningMember>
   let pages: OperationsPort | undefined;
   const unfollow = peerTls.dialer.follow(environment);
   try {
+    await files.forceMark.set(config.forceNewCluster);
     transport = links.connect(node);
     served = await serveClients(setup, { node, transport, dashboard, joined });
     pages = await openDashboardPort(dashboard, setup, environment);
@@ -224,7 +229,7 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningMember>
     await node.stop();
     throw error;
   }
-  if (!isFirstStart && !config.forceNewCluster) warnOfIgnoredFlags(setup, node, files.walPath);
+  if (!isFirstStart && forcing === undefined) warnOfIgnoredFlags(setup, node, files.walPath);
   const { hasUsers } = node;
   warnOfExposure(
     [

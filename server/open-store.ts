@@ -10,6 +10,7 @@ import type { CoreNodeOptions } from './node/core-node-options.ts';
 import type { ServerConfig } from './options/server-config.ts';
 import { DataDirectory, EtcdDataDirectory } from './storage/data-directory.ts';
 import { type EtcdMove, etcdRefusal } from './storage/etcd-data-directory.ts';
+import { type ForceMark, openForceMark } from './storage/force-mark.ts';
 import { LastBackup } from './storage/last-backup.ts';
 import { openRocksdbStore } from './storage/rocksdb-store.ts';
 import { refuseOlderLog } from './storage/second-log.ts';
@@ -24,6 +25,7 @@ export interface NodeFiles {
     'store' | 'openNextStore' | 'openInterruptedStore' | 'openSpool' | 'recordAuthentication' | 'recordBackup'
   >;
   readonly walPath: string;
+  readonly forceMark: ForceMark;
   openLogDisk(): Promise<LogDisk>;
   /** Deletes the stores of aborted transfers, and those that were replaced by a snapshot. */
   removeOldStores(): Promise<void>;
@@ -61,6 +63,7 @@ export async function openStore(config: ServerConfig, metrics: ServerMetrics): P
         recordBackup: (atMs) => lastBackup.record(atMs),
       },
       walPath,
+      forceMark: await openForceMark(directory.root),
       openLogDisk: () =>
         openWorkerLogDisk({
           path: walPath,

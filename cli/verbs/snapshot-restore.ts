@@ -14,7 +14,7 @@ const onlineOptions = {
   online: flag('write the keys to the running cluster, instead of creating a data directory'),
   prefix: textFlag('', 'PREFIX', 'with --online: restore and delete only keys with this prefix'),
   'dry-run': flag('with --online: list every change, and make none'),
-  yes: flag('with --online: do not ask before keys are replaced or deleted'),
+  yes: flag('with --online: do not ask; required without a terminal to delete keys or change routing'),
 } as const;
 
 const offlineOptions = {
@@ -25,8 +25,13 @@ const offlineOptions = {
   'initial-cluster-token': textFlag('etcd-cluster', 'TOKEN', 'token from which the ids of the new cluster are derived'),
   'initial-advertise-peer-urls': textFlag(defaultPeerUrl, 'URL,…', "this member's peer URLs"),
   'skip-hash-check': flag("accept a file without the hash at its end (a file from etcd's data directory has none)"),
-  'bump-revision': integerFlag('number to add to the newest revision'),
-  'mark-compacted': flag('mark the newest revision as compacted (required with --bump-revision)'),
+  'bump-revision': {
+    ...integerFlag(
+      'number to add to the newest revision; 0 keeps revisions and history, but clients may miss the restore',
+    ),
+    defaultText: 'more than any client has seen',
+  },
+  'mark-compacted': flag('accepted for compatibility with etcdutl; a raised revision always counts as compacted'),
   'initial-memory-map-size': integerFlag('accepted for compatibility with etcdutl; has no effect'),
 } as const;
 
@@ -50,10 +55,11 @@ export const snapshotRestore = defineVerb({
       throw badArgs(`--${misplaced} ${values.online ? 'cannot be used with' : 'requires'} --online`);
     }
     if (values.online) return orExit(restoreOnline(session, { file, ...values }));
-    const { bumpRevision } = values;
-    if (bumpRevision < 0) throw badArgs(`--bump-revision: ${bumpRevision} is below zero`);
-    if (bumpRevision > 0 !== values.markCompacted) throw badArgs('--mark-compacted required if --revision-bump > 0');
-    const report = await orExit(session.restoreSnapshot({ file, ...values }));
+    if (values.bumpRevision < 0) throw badArgs(`--bump-revision: ${values.bumpRevision} is below zero`);
+    const bumpRevision = given.has('bump-revision') ? values.bumpRevision : undefined;
+    if (bumpRevision === 0 && values.markCompacted)
+      throw badArgs('--mark-compacted does not go with --bump-revision 0');
+    const report = await orExit(session.restoreSnapshot({ file, ...values, bumpRevision }));
     // To stderr, where etcdutl writes its log.
     const ofAcls = (await orExit(offlineWarning(file))) ?? [];
     for (const warning of report.warnings.concat(ofAcls)) session.out.complain(`Warning: ${warning}`);

@@ -18,9 +18,9 @@ export interface RestoreRequest {
   readonly skipHashCheck: boolean;
   /**
    * Added to the newest revision; everything up to the result then counts as compacted. 0 changes
-   * nothing.
+   * nothing. Without it, the cluster chooses a safe revision when it starts.
    */
-  readonly bumpRevision: number;
+  readonly bumpRevision?: number | undefined;
 }
 
 export interface RestoreReport {

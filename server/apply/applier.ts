@@ -33,7 +33,9 @@ import {
   type LeaseRevokeCommand,
   MembershipCommand,
   MembershipCommandKind,
+  type RaiseRevisionCommand,
 } from '../commands/generated/commands.ts';
+import { raisedRevision } from '../commands/raise-revision.ts';
 import type { Lessor } from '../lease/lessor.ts';
 import { everyKey, keyRange } from '../mvcc/key-range.ts';
 import type { MvccStore, StoreEvent } from '../mvcc/mvcc-store.ts';
@@ -65,6 +67,8 @@ export interface ApplierParts {
   readonly onEvents: (events: readonly StoreEvent[]) => void;
   /** Called when a compaction was applied: its rows may be deleted. */
   readonly onCompaction: () => void;
+  /** The revision has jumped, and was `before` until then. */
+  readonly onRaise: (before: number) => void;
 }
 
 const stepsPerMany = 8;
@@ -206,7 +210,7 @@ export class Applier {
     const { alarms } = this.#parts;
     const refusal = refusals.get(command);
     if (refusal !== undefined) throw refusal;
-    if (alarms.corrupt && command.alarm === undefined) throw apiError('corrupt');
+    if (alarms.corrupt && command.alarm === undefined && command.raiseRevision === undefined) throw apiError('corrupt');
     this.#permissions.command(command);
     const { leaseGrant, put, txn } = command;
     if (
@@ -235,6 +239,7 @@ export class Applier {
     if (command.deleteRange !== undefined) return this.#kv.deleteRange(command.deleteRange, work);
     if (command.txn !== undefined) return this.#kv.txn(command.txn, work);
     if (command.compact !== undefined) return this.#compact(command.compact.revision);
+    if (command.raiseRevision !== undefined) return this.#raiseRevision(command.raiseRevision);
     if (command.leaseGrant !== undefined) return this.#leaseGrant(command.leaseGrant);
     if (command.leaseRevoke !== undefined) return this.#leaseRevoke(command.leaseRevoke, term);
     if (command.leaseCheckpoint !== undefined) return this.leaseCheckpoint(command.leaseCheckpoint, term);
@@ -255,6 +260,15 @@ export class Applier {
     store.compact(revision);
     this.#parts.onCompaction();
     return { header: this.#header() };
+  }
+
+  #raiseRevision(command: RaiseRevisionCommand): CompactionResponse {
+    const { onRaise, store } = this.#parts;
+    const before = store.currentRevision;
+    store.currentRevision = raisedRevision(before, command);
+    const response = this.#compact(store.currentRevision);
+    onRaise(before);
+    return response;
   }
 
   #leaseGrant({ id, ttl }: LeaseGrantCommand): LeaseGrantResponse {

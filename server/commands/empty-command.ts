@@ -14,5 +14,6 @@ export const emptyCommand: Command = {
   memberAttributes: undefined,
   membership: undefined,
   auth: undefined,
+  raiseRevision: undefined,
   requester: undefined,
 };

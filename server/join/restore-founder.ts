@@ -19,9 +19,6 @@ import { segmentsOf } from '../storage/wal/segment-file.ts';
 import type { GivenAuthority } from './first-secrets.ts';
 import { otherAuthorityText } from './upkeep.ts';
 
-/** Watching clients read everything again, whichever revision they have seen in the lost cluster. */
-const bumpRevision = 1_000_000_000;
-
 export interface Restoring extends RoleEnvironment {
   readonly given: ServerValues;
   readonly config: ServerConfig;
@@ -51,7 +48,6 @@ export async function restoreFounder({ clock, config, given, log, own, random }:
       // Another id tells hosts that the cluster was restored.
       initialClusterToken: randomMark(random),
       skipHashCheck: false,
-      bumpRevision,
     },
     { clock, log },
   );
@@ -60,7 +56,7 @@ export async function restoreFounder({ clock, config, given, log, own, random }:
   await rm(temporary, { recursive: true });
   await syncDirectory(root);
   for (const warning of report.warnings) log.warn(warning);
-  log.info('restored a backup', { file, revision: report.revision - bumpRevision });
+  log.info('restored a backup', { file, revision: report.revision });
 }
 
 /** Deletes the log and the state of a member. The log goes first: without it, there is no member. */

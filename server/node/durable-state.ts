@@ -4,7 +4,7 @@
 import type { Logger } from '../../common/log.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { decode, encode } from '../../common/wire/protobuf/codec.ts';
-import { standalone } from '../bootstrap/force-new-cluster.ts';
+import { knownMembers, standalone } from '../bootstrap/force-new-cluster.ts';
 import type { PlannedMember } from '../bootstrap/planned-members.ts';
 import { howToReplace } from '../cluster/replace-member.ts';
 import { MemberRow, MembershipCommand, MembershipCommandKind } from '../commands/generated/commands.ts';
@@ -15,7 +15,7 @@ import { decodeIdentity, encodeIdentity, type Identity } from '../storage/log-id
 import type { LogDisk } from '../storage/wal/log-disk.ts';
 import type { LogEntry, LogPosition, StoredHardState } from '../storage/wal/log-entry.ts';
 import { createLog, logExists, type OpenedLog, openLog } from '../storage/wal/open-log.ts';
-import type { WriteAheadLog } from '../storage/wal/write-ahead-log.ts';
+import { appendDurably, type WriteAheadLog } from '../storage/wal/write-ahead-log.ts';
 import { appliedPosition } from './state.ts';
 
 /** The members, as determined at the first start. */
@@ -31,13 +31,19 @@ export interface FirstMembers {
 export interface Bootstrap {
   readonly name: string;
   readonly clusterToken: string;
-  /** Turns an existing log into that of a cluster of one; see force-new-cluster.ts. */
-  readonly forceNewCluster?: boolean;
+  /** Present if an existing log is to become that of a cluster of one; see force-new-cluster.ts. */
+  readonly forceNewCluster?: Forcing | undefined;
   /**
    * Finds the members. Called only at the first start, and again if that was interrupted. Rejects
    * with UsageError or StartError.
    */
   readonly plan: () => Promise<FirstMembers>;
+}
+
+export interface Forcing {
+  readonly wallMs: number;
+  /** Rejects with a StartError if the other members must stay. */
+  check(identity: Identity, others: readonly MemberRow[]): Promise<void>;
 }
 
 export interface DurableState {
@@ -147,11 +153,9 @@ async function openChecked(options: DurableStateOptions): Promise<DurableState> 
       hardState: { ...opened.hardState, commit: Math.max(opened.hardState.commit, reached.index) },
     };
   }
-  if (bootstrap.forceNewCluster === true && !isFirstStart) {
-    logger.warn('starting a new cluster with only this member; remove --force-new-cluster before the next start', {
-      member: identity.memberId.toString(16),
-    });
-    opened = { ...opened, ...(await standAlone(opened, identity.memberId, store)) };
+  if (bootstrap.forceNewCluster !== undefined && !isFirstStart) {
+    opened = { ...opened, ...(await standAlone(opened, store, bootstrap.forceNewCluster)) };
+    logger.warn('starting a new cluster with only this member', { member: identity.memberId.toString(16) });
   }
   return {
     identity,
@@ -233,31 +237,27 @@ async function appendFirstEntries(
     };
   });
   const hardState = { term: 1, vote: 0n, commit: entries.length };
-  await append(log, { entries, hardState });
+  await appendDurably(log, { entries, hardState });
   return { entries, hardState };
 }
 
 async function standAlone(
-  { log, entries, hardState }: OpenedLog,
-  self: bigint,
+  { log, entries, hardState, metadata }: OpenedLog,
   store: KeyValueStore,
+  { check, wallMs }: Forcing,
 ): Promise<Pick<OpenedLog, 'entries' | 'hardState'>> {
   const stored: MemberRow[] = [];
   for await (const rows of store.scan({ ...memberRange })) {
     for (const row of rows) stored.push(decode(MemberRow, row.value));
   }
-  const fork = standalone(self, stored, { entries, hardState, lastIndex: log.last.index });
-  await append(log, fork);
+  const [identity, known] = [decodeIdentity(metadata), knownMembers(stored, entries)];
+  const fork = standalone(identity.memberId, known, { hardState, lastIndex: log.last.index, wallMs });
+  await check(
+    identity,
+    known.filter(({ id }) => id !== identity.memberId),
+  );
+  await appendDurably(log, fork);
   return { entries: [...entries, ...fork.entries], hardState: fork.hardState };
-}
-
-function append(
-  log: WriteAheadLog,
-  batch: { readonly entries: readonly LogEntry[]; readonly hardState: StoredHardState },
-): Promise<void> {
-  return new Promise((resolve, reject) => {
-    log.append(batch, (error) => (error === null ? resolve() : reject(error)));
-  });
 }
 
 /**

@@ -95,6 +95,7 @@ export function openReplica(parts: OpenReplicaOptions): OpenedReplica {
       beforeEvents: (events) => watches.foresee(events),
       onEvents: (events) => watches.publish(events),
       onCompaction: scrub,
+      onRaise: (before) => watches.stateReplaced(before),
     }),
     peers: options.peers,
     snapshots,

@@ -68,7 +68,7 @@ export const clusteringOptions = defineOptions({
     help: 'refuse membership changes that would lose the quorum',
   },
   'force-new-cluster': flag(
-    'remove all other members from the cluster; use this only if the majority of the members is permanently lost',
+    'remove all other members from a cluster that has lost its majority for good; acts once, and again only after a start without it',
   ),
   'corrupt-check-time': {
     kind: 'duration',

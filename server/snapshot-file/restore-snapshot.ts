@@ -17,6 +17,7 @@ import { parsePeerUrl, parseUrlsMap } from '../bootstrap/urls-map.ts';
 import { verifyFounder } from '../bootstrap/verify-flags.ts';
 import { clusterId, memberId } from '../cluster/member-ids.ts';
 import { MemberRow } from '../commands/generated/commands.ts';
+import { raiseRevisionEntry } from '../commands/raise-revision.ts';
 import type { RowChange } from '../storage/key-value-store.ts';
 import { encodeMemberKey, encodeSafeU64 } from '../storage/keys.ts';
 import { encodeIdentity, type Identity } from '../storage/log-identity.ts';
@@ -26,6 +27,7 @@ import { appliedIndexKey, appliedTermKey } from '../storage/row-store.ts';
 import type { LogPosition } from '../storage/wal/log-entry.ts';
 import { createLog } from '../storage/wal/open-log.ts';
 import { openWorkerLogDisk } from '../storage/wal/worker-log-disk.ts';
+import { appendDurably } from '../storage/wal/write-ahead-log.ts';
 import { type ReadSnapshot, readSnapshotFile } from './read-snapshot-file.ts';
 
 export interface RestoreEnvironment {
@@ -48,7 +50,8 @@ export async function restoreSnapshot(
     if (!request.skipHashCheck) await orStartError(checkHash(file));
     const place = await makeDataDirectory(dataDir, request.walDir);
     try {
-      const { hasAuthentication: _, ...read } = await fill(place, cluster, file, request.bumpRevision);
+      const { hasAuthentication: _, ...read } = await fill(place, cluster, file, request.bumpRevision ?? 0);
+      await writeLog(place, cluster, request.bumpRevision === undefined ? environment.clock.wallMs() : undefined);
       if (!hasHash(file.size)) read.warnings.push(withoutHashWarning);
       const { memberId, clusterId } = cluster.identity;
       return { dataDir: place.directory.root, memberId, clusterId, ...read };
@@ -110,15 +113,25 @@ async function fill(
   } finally {
     await store.close();
   }
-  const { position, identity } = cluster;
-  const { log } = await createLog({
-    disk: await openWorkerLogDisk({ path: place.walPath }),
-    metadata: encodeIdentity(identity),
-    base: position,
-    hardState: { term: position.term, vote: 0n, commit: position.index },
-  });
-  await log.close();
   return read;
+}
+
+/**
+ * With `wallMs`, the log gets an entry that raises the revision. The members are restored at different times, so
+ * their entries differ. Each is uncommitted and of a term of its own, and so Raft keeps that of the first leader.
+ */
+async function writeLog(place: NewDataDirectory, cluster: NewCluster, wallMs: number | undefined): Promise<void> {
+  const { identity, members, position } = cluster;
+  const hardState = { term: position.term + members.length, vote: 0n, commit: position.index };
+  const term = position.term + 1 + members.findIndex(({ id }) => id === identity.memberId);
+  const entries = wallMs === undefined ? [] : [raiseRevisionEntry({ index: position.index + 1, term }, wallMs)];
+  const disk = await openWorkerLogDisk({ path: place.walPath });
+  const { log } = await createLog({ disk, metadata: encodeIdentity(identity), base: position, hardState });
+  try {
+    await appendDurably(log, { entries, hardState });
+  } finally {
+    await log.close();
+  }
 }
 
 function clusterRows({ members, position }: NewCluster): RowChange[] {

@@ -2,6 +2,7 @@
 //
 //   <dataDir>/member/format          the format of everything here, and of the log (data-format.ts)
 //   <dataDir>/member/last-backup     when a client last got a whole snapshot (last-backup.ts)
+//   <dataDir>/member/forced          the last start had --force-new-cluster (force-mark.ts)
 //   <dataDir>/member/wal/            the write-ahead log's segments
 //   <dataDir>/member/state/current   names the state store in use: one line, eight digits
 //   <dataDir>/member/state/00000001  a RocksDB store

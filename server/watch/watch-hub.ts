@@ -265,7 +265,7 @@ export class WatchHub {
   }
 
   /**
-   * A snapshot from another member has replaced the state; `before` was the current revision until
+   * A snapshot has replaced the state, or the revision was raised; `before` was the current one until
    * then. Watchers continue from their next revision, or are notified that it was compacted.
    */
   stateReplaced(before: number): void {

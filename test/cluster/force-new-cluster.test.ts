@@ -10,11 +10,13 @@ import {
   RangeRequest,
 } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { runToEnd } from '../cli/verb-run.ts';
 import { memberArgs, TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';
 import { spawnRollcall } from '../harness/rollcall.ts';
 
 const call = () => outgoingCall({ timeoutMs: 10_000 });
+const force = '--force-new-cluster';
 const bytes = (text: string) => Buffer.from(text);
 
 async function keysOf(service: Service): Promise<string[]> {
@@ -41,7 +43,7 @@ test('one member of a lost cluster becomes a cluster of its own with all of the 
   );
   for (const member of cluster.members) await member.process!.end('SIGKILL');
 
-  await cluster.startMember(survivor!, ['--force-new-cluster']);
+  await cluster.startMember(survivor!, [force]);
   const alone = cluster.client([survivor!.endpoint]);
   t.deepEqual(await keysOf(alone), keys);
   t.deepEqual(
@@ -51,10 +53,9 @@ test('one member of a lost cluster becomes a cluster of its own with all of the 
   await alone.put(PutRequest.create({ key: bytes('k99'), value: bytes('new') }), call());
   t.regex(survivor!.process!.output(), /starting a new cluster with only this member/);
 
-  // Without the flag, it continues unchanged.
-  await survivor!.process!.end('SIGTERM');
-  await cluster.startMember(survivor!);
-  t.deepEqual(await keysOf(alone), [...keys, 'k99']);
+  // A watcher may have seen writes that the survivor lacks.
+  const watch = await runToEnd(['--endpoints', survivor!.endpoint, 'watch', 'k', '--rev', '40']);
+  t.regex(watch.stderr, /required revision has been compacted/);
 
   // One of the old members must not return with its old identity: it is no longer a member.
   const returned = spawnRollcall(t, [...memberArgs(second!), `--initial-cluster=${cluster.initialCluster}`]);
@@ -65,6 +66,33 @@ test('one member of a lost cluster becomes a cluster of its own with all of the 
   const added = await cluster.addMember('fresh');
   await alone.memberAdd(MemberAddRequest.create({ peerUrls: [added.peerUrl] }), call());
   const initial = [survivor!, added].map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',');
-  await cluster.startMember(added, [`--initial-cluster=${initial}`, '--initial-cluster-state=existing']);
+  await cluster.startMember(added, [`--initial-cluster=${initial}`, '--initial-cluster-state=existing', force]);
   t.deepEqual(await keysOf(cluster.client([added.endpoint])), [...keys, 'k99']);
+
+  // The setting has stayed on both, and both restart, so that neither finds the other running.
+  for (const member of [survivor!, added]) await member.process!.end('SIGKILL');
+  await Promise.all([survivor!, added].map((member) => cluster.startMember(member, [force])));
+  for (const member of [survivor!, added]) t.is((await membersOf(cluster.client([member.endpoint]))).length, 2);
+
+  // After a start without it, it acts again.
+  await survivor!.process!.end('SIGKILL');
+  await cluster.startMember(survivor!);
+  for (const member of [survivor!, added]) await member.process!.end('SIGKILL');
+  await cluster.startMember(survivor!, [force]);
+  t.is((await membersOf(cluster.client([survivor!.endpoint]))).length, 1);
+});
+
+test('a member does not leave a cluster that has its majority, and its next start ignores the setting', async (t) => {
+  t.timeout(120_000);
+  const cluster = await TestCluster.start(t, 3);
+  const [first, second] = cluster.members;
+  await first!.process!.end('SIGTERM');
+  await second!.process!.end('SIGTERM');
+
+  const forced = spawnRollcall(t, [...memberArgs(first!), `--initial-cluster=${cluster.initialCluster}`, force]);
+
+  t.is((await forced.ended).code, 1);
+  t.regex(forced.output(), /the majority is not lost, because these members run: n2\./);
+  await cluster.startMember(first!, [force]);
+  t.is((await membersOf(cluster.client([first!.endpoint]))).length, 3);
 });

@@ -40,6 +40,41 @@ const restore = (file: string, dataDir: string, ...flags: string[]): Promise<Ver
 const getAt = (endpoint: string, ...flags: string[]): Promise<string> =>
   rollcall('--endpoints', endpoint, 'get', 'k', '--consistency', 's', '--print-value-only', ...flags);
 
+const revisionAt = async (endpoint: string): Promise<number> =>
+  JSON.parse(await rollcall('--endpoints', endpoint, 'get', 'k', '-w', 'json')).header.revision;
+
+async function serve(t: ExecutionContext, directory: string) {
+  const [client, peer] = (await freePorts(2)) as [number, number];
+  const server = await startRollcall(t, serverArgs(directory, { client, peer }));
+  return { server, endpoint: `http://127.0.0.1:${client}` };
+}
+
+test('a watcher of the lost cluster must read again, also after a second restore of the same file', async (t) => {
+  const file = await snapshotFile(t);
+  let seen = 6;
+  for (const _ of ['first', 'second']) {
+    const directory = join(memoryDirectory(t), 'data');
+    await restore(file, directory);
+    const { endpoint, server } = await serve(t, directory);
+    for (const value of ['4', '5', '6', '7']) await rollcall('--endpoints', endpoint, 'put', 'k', value);
+
+    const watch = await runToEnd(['--endpoints', endpoint, 'watch', 'k', '--rev', `${seen + 1}`]);
+
+    t.regex(watch.stderr, /required revision has been compacted/);
+    seen = (await revisionAt(endpoint)) - 2;
+    await server.end('SIGTERM');
+  }
+});
+
+test('--bump-revision 0 keeps revisions and history', async (t) => {
+  const directory = join(memoryDirectory(t), 'data');
+  await restore(await snapshotFile(t), directory, '--bump-revision', '0');
+  const { endpoint } = await serve(t, directory);
+
+  t.is(await revisionAt(endpoint), 4);
+  t.is(await getAt(endpoint, '--rev', '2'), '1\n');
+});
+
 test('three members restore one file and form a cluster; a fourth that joins receives all data', async (t) => {
   const file = await snapshotFile(t);
   const cluster = await TestCluster.prepare(t, 3);
@@ -66,7 +101,6 @@ test('three members restore one file and form a cluster; a fourth that joins rec
   );
   for (const { endpoint } of cluster.members) {
     t.is(await getAt(endpoint), '3\n');
-    t.is(await getAt(endpoint, '--rev', '2'), '1\n');
   }
   const joining = await cluster.addMember('n3');
   // Rejected until all members have been connected for a while.
@@ -74,20 +108,19 @@ test('three members restore one file and form a cluster; a fourth that joins rec
   await eventually('the member is added', async () => (await runToEnd(add)).exitCode === 0);
   await cluster.startMember(joining, ['--initial-cluster-state=existing']);
   await eventually('the new member has the key', async () => (await getAt(joining.endpoint)) === '3\n');
-  t.is(await getAt(joining.endpoint, '--rev', '3'), '2\n');
+  // Each was restored at another time, and yet all have raised their revision alike.
+  const revisions = await Promise.all(cluster.members.map(({ endpoint }) => revisionAt(endpoint)));
+  t.is(new Set(revisions).size, 1);
+  t.true(revisions[0]! > 1e9);
   t.regex(await rollcall('--endpoints', joining.endpoint, 'lease', 'list'), /found 1 leases/);
 });
 
 test('revisions continue after a raised one, and earlier ones count as compacted', async (t) => {
   const file = await snapshotFile(t);
   const directory = join(memoryDirectory(t), 'data');
-  const alone = await restore(file, directory, '--bump-revision', '1000');
-  t.like(alone, { exitCode: 128, stderr: 'Error: --mark-compacted required if --revision-bump > 0\n' });
-  const bumped = await restore(file, directory, '--bump-revision', '1000', '--mark-compacted');
+  const bumped = await restore(file, directory, '--bump-revision', '1000');
   t.regex(bumped.stderr, /^Restored revision 1004 \(compacted at 1004\), 3 key changes/);
-  const [client, peer] = (await freePorts(2)) as [number, number];
-  await startRollcall(t, serverArgs(directory, { client, peer }));
-  const endpoint = `http://127.0.0.1:${client}`;
+  const { endpoint } = await serve(t, directory);
   t.is(await getAt(endpoint), '3\n');
   const old = await runToEnd(['--endpoints', endpoint, 'get', 'k', '--rev', '4']);
   t.regex(old.stderr, /required revision has been compacted/);

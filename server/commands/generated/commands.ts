@@ -76,6 +76,7 @@ export interface Command {
   membership: MembershipCommand | undefined;
   leaseCheckpoint: LeaseCheckpointCommand | undefined;
   auth: AuthCommand | undefined;
+  raiseRevision: RaiseRevisionCommand | undefined;
   requester: Requester | undefined;
 }
 
@@ -93,6 +94,7 @@ export const Command: MessageType<Command> = {
     { name: 'membership', jsonName: 'membership', key: 'membership', kind: 'message', repeated: false, asNumber: false, oneof: 'command', enumNames: undefined, messageType: () => MembershipCommand as MessageType<unknown> },
     { name: 'lease_checkpoint', jsonName: 'leaseCheckpoint', key: 'leaseCheckpoint', kind: 'message', repeated: false, asNumber: false, oneof: 'command', enumNames: undefined, messageType: () => LeaseCheckpointCommand as MessageType<unknown> },
     { name: 'auth', jsonName: 'auth', key: 'auth', kind: 'message', repeated: false, asNumber: false, oneof: 'command', enumNames: undefined, messageType: () => AuthCommand as MessageType<unknown> },
+    { name: 'raise_revision', jsonName: 'raiseRevision', key: 'raiseRevision', kind: 'message', repeated: false, asNumber: false, oneof: 'command', enumNames: undefined, messageType: () => RaiseRevisionCommand as MessageType<unknown> },
     { name: 'requester', jsonName: 'requester', key: 'requester', kind: 'message', repeated: false, asNumber: false, oneof: undefined, enumNames: undefined, messageType: () => Requester as MessageType<unknown> },
   ],
   create(init?: Partial<Command>): Command {
@@ -108,6 +110,7 @@ export const Command: MessageType<Command> = {
       membership: init?.membership,
       leaseCheckpoint: init?.leaseCheckpoint,
       auth: init?.auth,
+      raiseRevision: init?.raiseRevision,
       requester: init?.requester,
     };
   },
@@ -124,6 +127,7 @@ export const Command: MessageType<Command> = {
     if (m.membership !== undefined) n += 1 + w.delimitedSize(MembershipCommand.size(m.membership));
     if (m.leaseCheckpoint !== undefined) n += 1 + w.delimitedSize(LeaseCheckpointCommand.size(m.leaseCheckpoint));
     if (m.auth !== undefined) n += 1 + w.delimitedSize(AuthCommand.size(m.auth));
+    if (m.raiseRevision !== undefined) n += 1 + w.delimitedSize(RaiseRevisionCommand.size(m.raiseRevision));
     if (m.requester !== undefined) n += 1 + w.delimitedSize(Requester.size(m.requester));
     return n;
   },
@@ -184,6 +188,11 @@ export const Command: MessageType<Command> = {
       p = w.writeVarint(b, p, AuthCommand.size(m.auth));
       p = AuthCommand.write(m.auth, b, p);
     }
+    if (m.raiseRevision !== undefined) {
+      b[p++] = 106;
+      p = w.writeVarint(b, p, RaiseRevisionCommand.size(m.raiseRevision));
+      p = RaiseRevisionCommand.write(m.raiseRevision, b, p);
+    }
     if (m.requester !== undefined) {
       b[p++] = 98;
       p = w.writeVarint(b, p, Requester.size(m.requester));
@@ -205,6 +214,7 @@ export const Command: MessageType<Command> = {
     let f9: MembershipCommand | undefined = undefined;
     let f10: LeaseCheckpointCommand | undefined = undefined;
     let f11: AuthCommand | undefined = undefined;
+    let f13: RaiseRevisionCommand | undefined = undefined;
     let f12: Requester | undefined = undefined;
     while (p < end) {
       const tag = w.readLength(b, p, end, 'commandpb.Command');
@@ -225,6 +235,7 @@ export const Command: MessageType<Command> = {
           f9 = undefined;
           f10 = undefined;
           f11 = undefined;
+          f13 = undefined;
           break;
         }
         case 18: {
@@ -242,6 +253,7 @@ export const Command: MessageType<Command> = {
           f9 = undefined;
           f10 = undefined;
           f11 = undefined;
+          f13 = undefined;
           break;
         }
         case 26: {
@@ -259,6 +271,7 @@ export const Command: MessageType<Command> = {
           f9 = undefined;
           f10 = undefined;
           f11 = undefined;
+          f13 = undefined;
           break;
         }
         case 34: {
@@ -276,6 +289,7 @@ export const Command: MessageType<Command> = {
           f9 = undefined;
           f10 = undefined;
           f11 = undefined;
+          f13 = undefined;
           break;
         }
         case 42: {
@@ -293,6 +307,7 @@ export const Command: MessageType<Command> = {
           f9 = undefined;
           f10 = undefined;
           f11 = undefined;
+          f13 = undefined;
           break;
         }
         case 50: {
@@ -310,6 +325,7 @@ export const Command: MessageType<Command> = {
           f9 = undefined;
           f10 = undefined;
           f11 = undefined;
+          f13 = undefined;
           break;
         }
         case 58: {
@@ -327,6 +343,7 @@ export const Command: MessageType<Command> = {
           f9 = undefined;
           f10 = undefined;
           f11 = undefined;
+          f13 = undefined;
           break;
         }
         case 66: {
@@ -344,6 +361,7 @@ export const Command: MessageType<Command> = {
           f9 = undefined;
           f10 = undefined;
           f11 = undefined;
+          f13 = undefined;
           break;
         }
         case 74: {
@@ -361,6 +379,7 @@ export const Command: MessageType<Command> = {
           f8 = undefined;
           f10 = undefined;
           f11 = undefined;
+          f13 = undefined;
           break;
         }
         case 82: {
@@ -378,6 +397,7 @@ export const Command: MessageType<Command> = {
           f8 = undefined;
           f9 = undefined;
           f11 = undefined;
+          f13 = undefined;
           break;
         }
         case 90: {
@@ -395,6 +415,25 @@ export const Command: MessageType<Command> = {
           f8 = undefined;
           f9 = undefined;
           f10 = undefined;
+          f13 = undefined;
+          break;
+        }
+        case 106: {
+          const size = w.readDelimited(b, p, end, 'commandpb.Command.raise_revision');
+          p = w.position;
+          f13 = RaiseRevisionCommand.read(b, p, p + size);
+          p += size;
+          f1 = undefined;
+          f2 = undefined;
+          f3 = undefined;
+          f4 = undefined;
+          f5 = undefined;
+          f6 = undefined;
+          f7 = undefined;
+          f8 = undefined;
+          f9 = undefined;
+          f10 = undefined;
+          f11 = undefined;
           break;
         }
         case 98: {
@@ -409,7 +448,7 @@ export const Command: MessageType<Command> = {
       }
     }
     w.leave();
-    return { put: f1, deleteRange: f2, txn: f3, compact: f4, leaseGrant: f5, leaseRevoke: f6, alarm: f7, memberAttributes: f8, membership: f9, leaseCheckpoint: f10, auth: f11, requester: f12 };
+    return { put: f1, deleteRange: f2, txn: f3, compact: f4, leaseGrant: f5, leaseRevoke: f6, alarm: f7, memberAttributes: f8, membership: f9, leaseCheckpoint: f10, auth: f11, raiseRevision: f13, requester: f12 };
   },
 };
 
@@ -522,6 +561,69 @@ export const CompactCommand: MessageType<CompactCommand> = {
     }
     w.leave();
     return { revision: f1 };
+  },
+};
+
+export interface RaiseRevisionCommand {
+  by: number;
+  atLeastTo: number;
+}
+
+export const RaiseRevisionCommand: MessageType<RaiseRevisionCommand> = {
+  name: 'commandpb.RaiseRevisionCommand',
+  fields: [
+    { name: 'by', jsonName: 'by', key: 'by', kind: 'int64', repeated: false, asNumber: true, oneof: undefined, enumNames: undefined, messageType: undefined },
+    { name: 'at_least_to', jsonName: 'atLeastTo', key: 'atLeastTo', kind: 'int64', repeated: false, asNumber: true, oneof: undefined, enumNames: undefined, messageType: undefined },
+  ],
+  create(init?: Partial<RaiseRevisionCommand>): RaiseRevisionCommand {
+    return {
+      by: init?.by ?? 0,
+      atLeastTo: init?.atLeastTo ?? 0,
+    };
+  },
+  size(m: RaiseRevisionCommand): number {
+    let n = 0;
+    if (m.by !== 0) n += 1 + w.varintSize(m.by);
+    if (m.atLeastTo !== 0) n += 1 + w.varintSize(m.atLeastTo);
+    return n;
+  },
+  write(m: RaiseRevisionCommand, b: Buffer, offset: number): number {
+    let p = offset;
+    if (m.by !== 0) {
+      b[p++] = 8;
+      p = w.writeVarint(b, p, m.by);
+    }
+    if (m.atLeastTo !== 0) {
+      b[p++] = 16;
+      p = w.writeVarint(b, p, m.atLeastTo);
+    }
+    return p;
+  },
+  read(b: Buffer, start: number, end: number): RaiseRevisionCommand {
+    w.enter('commandpb.RaiseRevisionCommand', start);
+    let p = start;
+    let f1: number = 0;
+    let f2: number = 0;
+    while (p < end) {
+      const tag = w.readLength(b, p, end, 'commandpb.RaiseRevisionCommand');
+      p = w.position;
+      switch (tag) {
+        case 8: {
+          f1 = w.readInt64(b, p, end, 'commandpb.RaiseRevisionCommand.by');
+          p = w.position;
+          break;
+        }
+        case 16: {
+          f2 = w.readInt64(b, p, end, 'commandpb.RaiseRevisionCommand.at_least_to');
+          p = w.position;
+          break;
+        }
+        default:
+          p = w.skip(b, p, end, tag, 'commandpb.RaiseRevisionCommand');
+      }
+    }
+    w.leave();
+    return { by: f1, atLeastTo: f2 };
   },
 };
 

@@ -340,3 +340,10 @@ function encodeRecords(
   encodeGroup(records, data, place);
   return data;
 }
+
+/** For the entries that are written before a member starts. */
+export function appendDurably(log: WriteAheadLog, batch: LogAppend): Promise<void> {
+  return new Promise((resolve, reject) => {
+    log.append(batch, (error) => (error === null ? resolve() : reject(error)));
+  });
+}
