@@ -25,7 +25,7 @@ import { readAllLayouts } from '../reads/all-layouts.ts';
 import { readGuardRecords } from '../reads/guard-read.ts';
 import { recordedNodes } from '../reads/node-read.ts';
 import { readUsageIfAllowed } from '../reads/usage-read.ts';
-import { hiddenText, unguardedText } from '../rules/alias-checks.ts';
+import { hiddenText, strandedText, unguardedText } from '../rules/alias-checks.ts';
 import { readDivided } from '../rules/split-guard.ts';
 import type { Session } from '../session.ts';
 import { readFailoverCheck } from '../sites/policy-options.ts';
@@ -75,12 +75,13 @@ function checkAliases(plans: readonly ServicePlan[], instances: Instances): Obje
   const enforced = new Set(plans.flatMap(({ after, service }) => (after.intention?.mode === 'enforce' ? service : [])));
   return plans.flatMap((plan) => {
     const [alias, service, place] = [plan.service, plan.after.alias?.service, placeIn(plan, 'alias-of')];
-    if (service === undefined || changeOf(plan, 'alias') === undefined) return [];
-    const [chain, hidden] = [chainProblem(aliases, { alias, service }), hiddenText(alias, instances.get(alias) ?? [])];
+    if (changeOf(plan, 'alias') === undefined) return [];
     // A new alias may come before its service, as on an empty cluster. One that works must not be led astray.
-    const before = plan.stored.records.alias?.service;
-    const isWorking = before !== undefined && instances.has(labelOfService(before));
-    const empty = `${service} has no instance${isWorking ? `, but ${before} has` : ' yet'}`;
+    const stranded = strandedText({ alias, before: plan.stored.records.alias?.service, after: service }, instances);
+    if (service === undefined)
+      return at(place, 'warning', stranded ? [`this removes an alias that works: ${stranded}`] : []);
+    const [chain, hidden] = [chainProblem(aliases, { alias, service }), hiddenText(alias, instances.get(alias) ?? [])];
+    const isEmpty = !instances.has(labelOfService(service));
     return [
       ...at(place, 'error', chain === undefined ? [] : [chain]),
       ...at(
@@ -88,7 +89,7 @@ function checkAliases(plans: readonly ServicePlan[], instances: Instances): Obje
         'refusal',
         [hidden, unguardedText({ alias, service }, (name) => enforced.has(name))].filter((it) => it !== undefined),
       ),
-      ...at(place, isWorking ? 'refusal' : 'warning', instances.has(labelOfService(service)) ? [] : [empty]),
+      ...at(place, stranded ? 'refusal' : 'warning', isEmpty ? [stranded ?? `${service} has no instance yet`] : []),
     ];
   });
 }

@@ -1,10 +1,8 @@
 // `snapshot restore --online`: checks the file, compares it with the cluster, says what will change,
-// asks at a terminal, and writes. It keeps no state of its own: a second run finds the differences
+// asks, and writes. It keeps no state of its own: a second run finds the differences
 // that are left.
 
 import { silentLogger } from '../../common/log.ts';
-import { printableLine } from '../../common/printable-text.ts';
-import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { openFileAccess } from '../../common/snapshot/bbolt/file-access.ts';
 import type { RandomAccess } from '../../common/snapshot/bbolt/random-access.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
@@ -12,25 +10,22 @@ import { hostRecords } from '../../registry/records/access/join-records.ts';
 import { withFormatGuard } from '../../registry/records/format-guard.ts';
 import { type Intention, intentionRecords } from '../../registry/records/intentions/intention.ts';
 import { weakeningText } from '../../registry/records/intentions/intention-change.ts';
-import { rulesRecords } from '../../registry/records/routing/service-rules.ts';
-import { splitText } from '../../registry/records/routing/split.ts';
-import { emptiedServices } from '../../registry/resolve/split-parts.ts';
+import { routingPrefix } from '../../registry/records/routing/routing-keys.ts';
 import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
 import { goQuote } from '../format/go-quote.ts';
 import { ifReadable } from '../intentions/intention-record.ts';
 import { unsupported } from '../printers/printer.ts';
-import { readDivided } from '../rules/split-guard.ts';
 import { isTerminal } from '../secret-prompt.ts';
 import type { Session } from '../session.ts';
 import { createLineReader } from '../terminal/line-reader.ts';
-import type { Output } from '../terminal/output.ts';
 import { type ModePlan, planMode, withMode } from './acl-mode.ts';
 import { BackupKeys } from './backup-keys.ts';
 import { ClusterKeys } from './cluster-keys.ts';
 import { KeyBudget } from './key-budget.ts';
 import { hasOnlyCoordination, registrationPrefixes } from './key-rules.ts';
 import { PlanWriter } from './plan-writer.ts';
+import { ProgressReport } from './progress-report.ts';
 import { planRestore, type RestorePlan } from './restore-plan.ts';
 import {
   aclWarning,
@@ -40,6 +35,7 @@ import {
   outcomeProblem,
   planLines,
 } from './restore-text.ts';
+import { dropHarmfulRouting } from './routing-review.ts';
 
 export interface OnlineRestore {
   readonly file: string;
@@ -110,7 +106,7 @@ async function compare(session: Session, file: RandomAccess, prefix: string): Pr
     (keys) => `Comparing: ${keys} keys of the cluster read`,
     (onProgress) => planRestore({ backup: backup.keys, cluster, prefix, registrations, budget, onProgress }),
   );
-  await dropHidingSplits(session, plan, backup);
+  await dropHarmfulRouting(session, plan, backup);
   return { backup, cluster, plan };
 }
 
@@ -134,10 +130,16 @@ async function countMissing(keys: ReadonlySet<string>, cluster: ClusterKeys, pre
   return missing;
 }
 
-/** Asks only at a terminal, and only if a value would be lost. */
+/** A terminal is asked if a value would be lost. A script may replace ordinary keys, which is what it has asked for. */
 async function confirm({ input, out }: Session, { puts, deletions }: RestorePlan): Promise<void> {
-  const losesValues = deletions.length > 0 || [...puts.values()].some(({ action }) => action === 'replace');
-  if (!losesValues || !isTerminal(input)) return;
+  const replaced = [...puts.values()].filter(({ action }) => action === 'replace');
+  const reroutes = replaced.some(({ key }) => key.startsWith(routingPrefix()));
+  const harm = deletions.length > 0 ? 'delete keys' : reroutes ? 'replace settings of routing' : undefined;
+  if (!isTerminal(input)) {
+    if (harm === undefined) return;
+    throw new ExitError(exitCodes.error, `this restore would ${harm}, so it needs --yes; nothing was changed`);
+  }
+  if (harm === undefined && replaced.length === 0) return;
   // On stderr, so that the question is seen if stdout goes to a file.
   out.complain('Make these changes? Type yes or no.');
   const answer = (await createLineReader(input).next()) ?? '';
@@ -164,60 +166,4 @@ async function write(session: Session, { backup, cluster, plan }: Comparison): P
 
 function print({ out }: Session, lines: Iterable<string>): void {
   for (const line of lines) out.write(`${line}\n`);
-}
-
-/**
- * Takes the traffic rules out of a plan whose split would leave a service without instances. A backup may be from the
- * middle of a deploy, and name tags that are gone or hide those that serve now.
- */
-async function dropHidingSplits(session: Session, { puts }: RestorePlan, backup: BackupKeys): Promise<void> {
-  const keys = new Set([...puts.keys()].filter((key) => key.startsWith(rulesRecords.prefix)));
-  if (keys.size === 0) return;
-  for await (const [key, value] of backup.values(keys)) {
-    const [service, parsed] = [rulesRecords.nameOf(key), rulesRecords.read(value)];
-    const split = ('value' in parsed && parsed.value.split) || [];
-    if (split.every(({ percent }) => percent > 0)) continue;
-    if (emptiedServices(split, await readDivided(session, service)).length === 0) continue;
-    puts.delete(key);
-    const cause = `their split (${splitText(split)}) hides every available instance`;
-    session.out.complain(printableLine(`Warning: the rules of ${service} are left out, because ${cause}`));
-  }
-}
-
-const redrawMs = 200;
-const lineMs = 5_000;
-
-/**
- * Shows how far a long command has come: in place at a terminal, and otherwise as an occasional line on stderr, for
- * logs.
- */
-export class ProgressReport {
-  readonly #clock: Clock;
-  readonly #out: Output;
-
-  constructor({ clock, out }: { readonly clock: Clock; readonly out: Output }) {
-    this.#clock = clock;
-    this.#out = out;
-  }
-
-  /** Shows `textOf` the number that the work last reported, until the work has ended. */
-  async during<T>(
-    textOf: (count: number) => string,
-    work: (report: (count: number) => void) => Promise<T>,
-  ): Promise<T> {
-    const out = this.#out;
-    let count = 0;
-    const timer: Timer =
-      out.showsProgress === true
-        ? this.#clock.every(redrawMs, () => out.progress(textOf(count)))
-        : this.#clock.every(lineMs, () => out.complain(textOf(count)));
-    try {
-      return await work((reached) => {
-        count = reached;
-      });
-    } finally {
-      timer.cancel();
-      out.progress('');
-    }
-  }
 }

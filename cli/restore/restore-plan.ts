@@ -14,7 +14,7 @@ import { decide, isRestored, type Write } from './key-rules.ts';
 export interface RestorePlan {
   /** The keys to create or replace. */
   readonly puts: Map<string, Write>;
-  readonly deletions: Write[];
+  deletions: Write[];
   /** The keys that differ from the backup, but have a lease or a lock. */
   readonly inUse: string[];
   /** The number of keys that have the value of the backup. */

@@ -51,7 +51,7 @@ test('values and flags come back and wake a blocking query; locks neither end no
   const index = (await fetch(url('kv/config'))).headers.get('x-consul-index');
   const waiting = fetch(url(`kv/config?raw&index=${index}&wait=5m`));
 
-  const { exitCode, stderr, stdout } = await cluster.restore();
+  const { exitCode, stderr, stdout } = await cluster.restore('--yes');
 
   t.is(exitCode, 0, stderr);
   t.regex(stdout, /^keep .*new-free/m);
@@ -70,7 +70,7 @@ test('values and flags come back and wake a blocking query; locks neither end no
       ['semaphore', 'live', Number(semaphoreFlags), 0, undefined],
     ],
   );
-  t.regex((await cluster.restore()).stdout, /Keys created: 0, replaced: 0, deleted: 0/);
+  t.regex((await cluster.restore('--yes')).stdout, /Keys created: 0, replaced: 0, deleted: 0/);
   t.deepEqual(await (await fetch(url(`session/info/${destroyed}`))).json(), []);
   for (const key of orphans) await change(`${key}?acquire=${holder}`);
 
@@ -79,7 +79,7 @@ test('values and flags come back and wake a blocking query; locks neither end no
     const body = JSON.stringify({ key: btoa(`/rollcall-kv/data/${key}`), value: btoa('careless') });
     await fetch(`http://${cluster.endpoint}/v3/kv/put`, { method: 'POST', body });
   }
-  await cluster.restore();
+  await cluster.restore('--yes');
   for (const key of dropped) {
     const second = await fetch(url(`kv/${key}?acquire=${ephemeral}`), { method: 'PUT' });
     t.false(await second.json(), `${key} has lost only its first line, and is still locked`);

@@ -59,7 +59,7 @@ test('a second run does what an interrupted one has left', async (t) => {
   const cluster = await damagedCluster(t);
   await t.throwsAsync(restoreWith(t, cluster, new Error('interrupted')), { message: 'interrupted' });
 
-  const { stdout } = await cluster.restore();
+  const { stdout } = await cluster.restore('--yes');
 
   t.regex(stdout, /to create: 44, to replace: 0, to delete: 1, already equal: 256\n/);
   t.deepEqual(await cluster.keys(), tree);
@@ -72,7 +72,7 @@ test('in a full store, a restore makes its deletions, so that the next run has r
     message: /space exceeded; the deletions are done/,
   });
 
-  t.regex((await cluster.restore()).stdout, /to delete: 0,/);
+  t.regex((await cluster.restore('--yes')).stdout, /to delete: 0,/);
   t.deepEqual(await cluster.keys(), tree);
 });
 

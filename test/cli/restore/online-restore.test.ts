@@ -26,7 +26,7 @@ for (const { name, declare, start } of servers) {
       while (isRestoring) await cluster.put({ busy: 'yes' }, lease);
     })();
 
-    const first = await cluster.restore('--prefix=tree/');
+    const first = await cluster.restore('--yes', '--prefix=tree/');
     isRestoring = false;
     await t.notThrowsAsync(client);
 
@@ -38,7 +38,10 @@ for (const { name, declare, start } of servers) {
     );
     t.deepEqual(await cluster.keys(), { ...before, outside: 'stays', busy: 'yes' });
     const revision = await cluster.revision();
-    t.regex((await cluster.restore('--prefix=tree/')).stdout, /already equal: 5205\nKeys created: 0, replaced: 0/);
+    t.regex(
+      (await cluster.restore('--yes', '--prefix=tree/')).stdout,
+      /already equal: 5205\nKeys created: 0, replaced: 0/,
+    );
     t.is(await cluster.revision(), revision);
   });
 
@@ -57,7 +60,7 @@ for (const { name, declare, start } of servers) {
     const instances = { '/rollcall/services/web/a': tagged('v2'), '/rollcall/services/api/a': tagged('v1') };
     await cluster.put(instances);
 
-    const { exitCode, stderr } = await cluster.restore();
+    const { exitCode, stderr } = await cluster.restore('--yes');
 
     t.is(exitCode, 0);
     t.regex(stderr, /rules of web are left out, because their split \(v1=100 v2=0\) hides/);
@@ -86,7 +89,7 @@ for (const { name, declare, start } of servers) {
     await cluster.put(leased, lease);
     await cluster.put({ ...unleased, '/rollcall/routing/policies/db': 'new' });
 
-    const { exitCode, stdout } = await cluster.restore('--skydns-prefix=/skydns/');
+    const { exitCode, stdout } = await cluster.restore('--yes', '--skydns-prefix=/skydns/');
 
     t.is(exitCode, 0);
     t.deepEqual(await cluster.keys(), { ...configuration, ...leased, ...unleased });

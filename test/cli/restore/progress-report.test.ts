@@ -1,5 +1,5 @@
 import test from 'ava';
-import { ProgressReport } from '../../../cli/restore/online-restore.ts';
+import { ProgressReport } from '../../../cli/restore/progress-report.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 /** What is shown of work that reports 7, lasts 11 s, and is followed by a long pause. */

@@ -24,7 +24,10 @@ test('a dry run lists every change and makes none; a real run lists the first de
 
   t.is(await cluster.revision(), revision);
   t.regex(dry.stdout, /^create "gone\\x1b\\xff"\nreplace "other"\n(delete "new\/\d+"\n){25}Keys to create: 1, .*\n$/);
-  t.regex((await cluster.restore()).stdout, /^(delete "new\/\d+"\n){20}and 5 more to delete; --dry-run lists all\n/);
+  t.regex(
+    (await cluster.restore('--yes')).stdout,
+    /^(delete "new\/\d+"\n){20}and 5 more to delete; --dry-run lists all\n/,
+  );
   t.regex((await cluster.restore('--prefix=typo/')).stderr, /^Warning: .* has no keys to restore with this prefix/);
 });
 
@@ -42,6 +45,61 @@ test('at a terminal, only a yes or --yes deletes keys', async (t) => {
   t.deepEqual(await cluster.keys(), { new: '1', old: '1' });
   t.is((await cluster.restoreAtTerminal('--yes').done).exitCode, 0);
   t.deepEqual(await cluster.keys(), { old: '1' });
+});
+
+test('without a terminal, a restore needs --yes to delete a key or to replace routing, but not to repair keys', async (t) => {
+  const cluster = new BackedUpCluster(t, await rollcallEndpoint(t));
+  const policy = '/rollcall/routing/policies/web';
+  await cluster.put({ 'shop/a': '1', 'shop/b': '1', [policy]: '{}' });
+  await cluster.save();
+  await cluster.deleteTree('shop/b');
+  await cluster.put({ 'shop/a': '2', 'new/a': '1', [policy]: '{"preferZone":true}' });
+  const before = await cluster.keys();
+
+  const [deleting, routing] = [await cluster.restore('--prefix=new/'), await cluster.restore('--prefix=/rollcall/')];
+
+  t.regex(deleting.stderr, /would delete keys, so it needs --yes; nothing was changed/);
+  t.regex(routing.stderr, /would replace settings of routing, so it needs --yes/);
+  t.deepEqual([deleting.exitCode, routing.exitCode, await cluster.keys()], [1, 1, before]);
+  t.is((await cluster.restore('--prefix=shop/')).exitCode, 0);
+  t.deepEqual(await cluster.keys('shop/'), { 'shop/a': '1', 'shop/b': '1' });
+});
+
+test('aliases and splits stay as they are where the backup would take a name from its instances', async (t) => {
+  const cluster = new BackedUpCluster(t, await rollcallEndpoint(t));
+  const [aliases, rules] = ['/rollcall/routing/aliases/', '/rollcall/routing/rules/'];
+  const to = (service) => JSON.stringify({ service });
+  const only = (tag, other) =>
+    JSON.stringify({
+      split: [
+        { tag, percent: 100 },
+        { tag: other, percent: 0 },
+      ],
+    });
+  const common = { [`${rules}*`]: only('v1', 'v2') };
+  await cluster.put({
+    [`${aliases}hiding`]: to('cart'),
+    [`${aliases}astray`]: to('gone'),
+    [`${aliases}lost`]: to('cart'),
+    ...common,
+  });
+  await cluster.save();
+  await cluster.deleteTree(aliases);
+  const instance = (tag) => JSON.stringify({ address: '127.0.0.1', port: 80, tags: [tag] });
+  const kept = {
+    [`${aliases}basket`]: to('cart'),
+    [`${aliases}astray`]: to('cart'),
+    [`${rules}cart`]: only('v2', 'v1'),
+  };
+  await cluster.put({ ...kept, [`${aliases}unused`]: to('gone') });
+  await cluster.put({ '/rollcall/services/cart/a': instance('v2'), '/rollcall/services/hiding/a': instance('v1') });
+
+  const { exitCode, stderr } = await cluster.restore('--yes');
+
+  t.is(exitCode, 0);
+  t.deepEqual(await cluster.keys('/rollcall/routing/'), { ...kept, ...common, [`${aliases}lost`]: to('cart') });
+  t.regex(stderr, /the alias basket is left as it is, because basket has no instance, but cart has/);
+  t.is(stderr.match(/^Warning: /gm)?.length, 4);
 });
 
 test('a damaged file, and keys of a newer format on either side, change nothing', async (t) => {
