@@ -10,6 +10,7 @@ import { loadOptions } from '../common/config/load-options.ts';
 import { defineOptions } from '../common/config/option.ts';
 import { readEnvironmentFile } from '../common/files/environment-file.ts';
 import { FileProblem } from '../common/files/file-problem.ts';
+import { secretPath } from '../common/files/secret-path.ts';
 import { readUserText } from '../common/files/user-file.ts';
 import { attempt } from '../common/runtime/attempt.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
@@ -46,7 +47,7 @@ export async function runWrapped(
     named,
     host: named === 'nothing' ? hostSecurity(denied, shell.env, readFile) : 'open',
     consulAddress: shell.env.CONSUL_HTTP_ADDR ?? '',
-    consulTokenFile: shell.env.CONSUL_HTTP_TOKEN_FILE,
+    consulTokenFile: secretPath(shell.env.CONSUL_HTTP_TOKEN_FILE ?? ''),
     settingsProblem: problem && `${hostSettingsPath} is not used: ${problem}; name the cluster with --endpoints`,
   };
   return run({ values, isHostCluster, surroundings, command: loaded.positionals, environment: { clock, random, log } });

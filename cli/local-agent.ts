@@ -15,6 +15,7 @@ import type { ClusterClient } from '../common/client/cluster-client.ts';
 import type { EndpointAddress } from '../common/client/endpoints/endpoint-address.ts';
 import { readTokenFile } from '../common/consul/consul-options.ts';
 import { ownAgentAt } from '../common/consul/own-agent.ts';
+import { secretPath } from '../common/files/secret-path.ts';
 import { fetchText } from '../common/http/send-request.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { jsonAs, parseJson } from '../common/runtime/json-in.ts';
@@ -77,7 +78,9 @@ type Ask = (path: string, query: Record<string, string>, call: Call) => Promise<
 export function openLocalAgent(env: Variables, named?: EndpointAddress): LocalAgent {
   const { authority, path: socketPath, scheme, url } = named ?? ownAgentAt(env.CONSUL_HTTP_ADDR ?? '');
   const token =
-    readTokenFile('CONSUL_HTTP_TOKEN_FILE', env.CONSUL_HTTP_TOKEN_FILE ?? '') ?? env.CONSUL_HTTP_TOKEN ?? '';
+    readTokenFile('CONSUL_HTTP_TOKEN_FILE', secretPath(env.CONSUL_HTTP_TOKEN_FILE ?? '')) ??
+    env.CONSUL_HTTP_TOKEN ??
+    '';
   if (/[^ -~]/.test(token)) throw new UsageError('CONSUL_HTTP_TOKEN: may only have printable ASCII characters');
   const { CONSUL_CACERT: cacert = '', CONSUL_CLIENT_CERT: cert = '', CONSUL_CLIENT_KEY: key = '' } = env;
   const isSecure = scheme === 'https' || /^(1|t|true)$/i.test(env.CONSUL_HTTP_SSL ?? '');

@@ -2,6 +2,7 @@
 
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
 import { rowsIn } from '../../common/config/option-rows.ts';
+import { hiddenPath } from '../../common/files/secret-path.ts';
 import { readUserBytes } from '../../common/files/user-file.ts';
 import { decodeText } from '../../common/files/user-text.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
@@ -38,9 +39,7 @@ export function readJoinToken(values: JoinValues, { hasJoined }: { hasJoined: bo
     text = readTokenText(joinFile);
   } catch (error) {
     if (hasJoined) return undefined;
-    // The path may be a token in the wrong place.
-    if (!('problem' in parseToken(joinFile)))
-      throw new UsageError('--join-file: expected a file; a token goes to --join');
+    if (joinFile === hiddenPath) throw new UsageError('--join-file: expected a file; a token goes to --join');
     throw new StartError(`--join-file ${joinFile}: cannot be read: ${messageOf(error)}`, { cause: error });
   }
   return tokenIn(text, `--join-file ${joinFile}`);

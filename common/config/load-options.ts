@@ -1,9 +1,10 @@
 // Loads typed values from a table and four sources, in this order of precedence: flag, environment,
 // --config-file, default. Errors are UsageErrors that name the setting and its origin. Pure except
-// for `readFile`.
+// for `readFile` and `secretPath`.
 
 import { FileProblem } from '../files/file-problem.ts';
 import { invisibleName, withNote } from '../files/invisible-characters.ts';
+import { namesSecretFile, secretPath } from '../files/secret-path.ts';
 import { messageOf } from '../runtime/error-text.ts';
 import { UsageError } from '../runtime/role.ts';
 import { type Assignment, describeOrigin, type Origin, usageErrorAt } from './assignment.ts';
@@ -70,7 +71,8 @@ export function loadOptions<const T extends OptionTable>(table: T, sources: Opti
     const value = parseAssignment(option, assignment, invisible);
     if (origins.has(assignment.name)) continue;
     origins.set(assignment.name, assignment.origin);
-    values[propertyName(assignment.name)] = value;
+    const isSecretFile = option.placeholder === 'FILE' && namesSecretFile(assignment.name);
+    values[propertyName(assignment.name)] = isSecretFile ? secretPath(String(value)) : value;
     const warning = judge(option, assignment, value);
     if (warning !== undefined) warnings.push(warning);
     // Any text is valid here, and what fails later does not know the file.

@@ -7,8 +7,6 @@ import type { Environment } from './environment.ts';
 
 /** A shorter text is a typing error rather than a secret. */
 const secretCharsMin = 8;
-const secretFile = /(?:password|token|join)[-_]file$/i;
-const pathLike = /\/|\.[a-z]{2,6}$/;
 const shownCharsMax = 200;
 /** A socket, a URL up to its path, `host:port` or a number, with the separator of a list. */
 const address = /^(?:unixs?:\/\/[\w./-]*|[a-z]+:\/\/[\w.:*@[\]-]*|[\w.:[\]-]*:\d{1,5}\b|[\d.+-]+)[,; ]*/i;
@@ -25,12 +23,7 @@ export function excerpt(value: string): string {
 /** The arguments, and the values of Rollcall's variables. */
 export function givenValues(argv: readonly string[], env: Environment): string[] {
   const ours = Object.keys(env).filter((name) => /^(?:ROLLCALL|ETCD|ETCDCTL|CONSUL)_/.test(name));
-  const named = [
-    ...argv.map((word, at) => /^(--?[\w-]+)=(.*)/s.exec(word)?.slice(1) ?? [argv[at - 1] ?? '', word]),
-    ...ours.map((name) => [name, env[name] ?? '']),
-  ];
-  // A secret may stand in place of its file. As a later line, it is removed from any error.
-  return named.map(([name, value]) => (secretFile.test(name!) && !pathLike.test(value!) ? `\n${value}` : value!));
+  return [...argv.map((word) => word.replace(/^--?[\w-]+=/, '')), ...ours.map((name) => env[name] ?? '')];
 }
 
 /** For an error of usage: shortens whatever it quotes of `values`, whichever code has rejected them. */

@@ -1,6 +1,7 @@
 // The value of --auth-token, with etcd's syntax: `simple`, or `jwt` with its options. The key files
 // are read in signing-keys.ts.
 
+import { secretPath } from '../../common/files/secret-path.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import { parseDuration } from '../../common/runtime/units.ts';
 
@@ -51,7 +52,7 @@ export function parseAuthToken(text: string): AuthTokenSettings {
   const ttl = take('ttl', '5m');
   const ttlMs = parseDuration(ttl);
   if (ttlMs === undefined || ttlMs <= 0) return refuse(`ttl "${ttl}" is not valid: expected a duration such as 5m`);
-  const settings = { signMethod, ttlMs, publicKeyFile: take('pub-key'), privateKeyFile: take('priv-key') };
+  const settings = { signMethod, ttlMs, publicKeyFile: take('pub-key'), privateKeyFile: secretPath(take('priv-key')) };
   const [unknown] = options.keys();
   if (unknown !== undefined) refuse(`jwt has no option "${unknown}"`);
   return { kind: 'jwt', ...settings };

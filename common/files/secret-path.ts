@@ -1,0 +1,26 @@
+// Adapter: keeps a secret out of all messages if somebody gives it in place of the name of its file.
+// Settings pass through here as they are loaded, so no later code has such a value.
+
+import { lstatSync } from 'node:fs';
+import { codeOf } from '../runtime/error-text.ts';
+
+/** No file has this name, so reading it fails as the value would have. */
+export const hiddenPath = '<not shown, as it may be the secret itself>';
+
+const usualName = /^[^\n]*\.(?:crt|env|json|jwt|key|pem|token|txt)$/;
+
+export function namesSecretFile(option: string): boolean {
+  return /(?:^|-)(?:key|(?:join|jwt|key|password|secret|token)-file)$/.test(option);
+}
+
+/** The text if it is like a path: it has a usual ending, or its first part exists. Otherwise `hiddenPath`. */
+export function secretPath(text: string): string {
+  if (text === '' || text === '-' || usualName.test(text)) return text;
+  const [first] = /^(?:[./]*\/)?[^/]*/.exec(text)!;
+  try {
+    lstatSync(first);
+    return text;
+  } catch (error) {
+    return codeOf(error) === 'EACCES' ? text : hiddenPath;
+  }
+}
