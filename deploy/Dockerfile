@@ -43,4 +43,5 @@ ENV NODE_OPTIONS=--max-semi-space-size=16
 # For a core node; compose.yaml has the check of a host.
 HEALTHCHECK --interval=10s --timeout=10s --start-period=15s CMD ["rollcall", "endpoint", "health"]
 ENTRYPOINT ["rollcall"]
-CMD ["server", "--data-dir", "/var/lib/rollcall/server", "--listen-client-urls", "http://0.0.0.0:2379", "--advertise-client-urls", "http://127.0.0.1:2379"]
+# It has no users, so it listens only on the container's loopback.
+CMD ["server", "--data-dir", "/var/lib/rollcall/server"]

@@ -213,7 +213,7 @@ LockPersonality=yes
 
 [Install]
 WantedBy=multi-user.target
-`;
+${name === 'server' ? 'Also=rollcall-backup.timer\n' : ''}`;
 }
 
 if (process.argv[1] === import.meta.filename) {

@@ -118,12 +118,8 @@ export function settings(version: string): object {
       'MALLOC_TRIM_THRESHOLD_=131072',
     ],
     Entrypoint: ['/usr/bin/rollcall'],
-    Cmd: [
-      'server',
-      '--data-dir=/var/lib/rollcall/server',
-      '--listen-client-urls=http://0.0.0.0:2379',
-      '--advertise-client-urls=http://127.0.0.1:2379',
-    ],
+    // It has no users, so it listens only on the container's loopback.
+    Cmd: ['server', '--data-dir=/var/lib/rollcall/server'],
     // For a core node; deploy/compose.yaml has the check of `rollcall host`. Each check starts a
     // process, which takes seconds on a busy host.
     Healthcheck: {

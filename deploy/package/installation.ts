@@ -21,6 +21,10 @@ export const sharedUserDropIn = '00-shared-user.conf';
 
 /** Where a package keeps what it puts into /etc/rollcall. */
 const templates = 'usr/share/rollcall/etc';
+/** The backup unit reads it with the host's group. */
+const shared = '/etc/rollcall/rollcall.env';
+const clusterLine = '^[^#]*_(ENDPOINTS|DISCOVERY_SRV|LISTEN_CLIENT_URLS)=';
+const secretLine = 'rollcall1[.]|(PASSWORD|_(HTTP|AGENT)_TOKEN|WEBHOOK)=.|_USER=.*:|://[^/]*@';
 const units = roleNames.map((name) => `rollcall-${name}.service`).join(' ');
 
 /**
@@ -34,8 +38,13 @@ export function withSettingsAsTemplates(installed: FileTree): FileTree {
 
 /** Runs when the new files are in place. `isUpgrade` is a shell condition. */
 export function afterInstall(isUpgrade: string): string {
-  return `# Settings that were changed or deleted here stay so, and a file keeps its mode: it may hold
-# passwords. "given" is what the package wrote last.
+  return `# Either a user or its group may exist already.
+for user in ${hostUser} ${serverUser}; do
+  getent group "$user" >/dev/null || groupadd --system "$user"
+  getent passwd "$user" >/dev/null ||
+    useradd --system --gid "$user" --home-dir /var/lib/rollcall --no-create-home --shell /usr/sbin/nologin "$user"
+done
+# Settings that were changed or deleted here stay so. "given" is what the package wrote last.
 mkdir -p /var/lib/rollcall/etc
 for new in /${templates}/*.env; do
   file=/etc/rollcall/\${new##*/} given=/var/lib/rollcall/etc/\${new##*/}
@@ -45,14 +54,19 @@ for new in /${templates}/*.env; do
   else
     [ ! -e "$file" ] || continue
     cp -p "$new" "$file" || continue
+    [ "$file" != ${shared} ] || chgrp ${hostUser} "$file" || true
   fi
   cp "$new" "$given"
 done
-# Either a user or its group may exist already.
-for user in ${hostUser} ${serverUser}; do
-  getent group "$user" >/dev/null || groupadd --system "$user"
-  getent passwd "$user" >/dev/null ||
-    useradd --system --gid "$user" --home-dir /var/lib/rollcall --no-create-home --shell /usr/sbin/nologin "$user"
+# No other user may read a file that takes tokens. But on a cluster without joining, their commands
+# find the core nodes in the shared file, so that keeps its mode while it has no secret.
+for file in /etc/rollcall/rollcall*.env; do
+  case $(stat -L -c %a "$file" 2>/dev/null) in '' | *0) continue ;; esac
+  if [ "$file" = ${shared} ]; then
+    if grep -qE '${clusterLine}' "$file" && ! grep -qE '${secretLine}' "$file"; then continue; fi
+    chgrp ${hostUser} "$file" || true
+  fi
+  chmod o= "$file" && echo "rollcall: closed $file to other users" >&2
 done
 started() { [ ! -d /run/systemd/system ] || systemctl show --property=InvocationID rollcall-server.service || true; }
 before=$(started)

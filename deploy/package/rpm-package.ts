@@ -102,7 +102,7 @@ Summary: ${summary}
 License: Apache-2.0
 AutoReqProv: no
 Requires: libc.so.6(GLIBC_2.34)(64bit), libgcc_s.so.1()(64bit), coreutils
-Requires(post): coreutils, /usr/bin/cmp, /usr/bin/getent, /usr/sbin/groupadd, /usr/sbin/useradd
+Requires(post): coreutils, /usr/bin/cmp, /usr/bin/getent, /usr/bin/grep, /usr/sbin/groupadd, /usr/sbin/useradd
 Suggests: conntrack-tools, iproute, nftables
 
 %description

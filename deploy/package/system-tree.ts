@@ -79,10 +79,8 @@ export async function systemTree(
   }
   for (const name of await readdir(join(root, 'deploy/env'))) {
     if (!name.startsWith('rollcall')) continue;
-    // Client commands read the shared one. The others may hold passwords, and systemd reads them as
-    // root.
-    const mode = name === 'rollcall.env' ? 0o644 : 0o640;
-    tree.file(`etc/rollcall/${name}`, await read(`deploy/env/${name}`), mode);
+    // They take tokens and passwords, and systemd reads them as root.
+    tree.file(`etc/rollcall/${name}`, await read(`deploy/env/${name}`), 0o640);
   }
   tree.directory('etc/rollcall/services');
   tree.file('usr/share/rollcall/service-definition.json', await read('deploy/schema/service-definition.json'));

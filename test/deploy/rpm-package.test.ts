@@ -1,7 +1,7 @@
 // The RPM of a small tree, from its installation to its removal. test/smoke/packages.test.ts runs
 // the program from the real one.
 
-import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { roleNames } from '../../bin/roles.ts';
@@ -37,12 +37,35 @@ async function build(t: Scope, changes: Partial<PackageOptions>): Promise<string
 /** No systemd runs in this root. booted-debian.test.ts runs the same lines with a real one. */
 async function rootWith(t: Scope, systemctl: string): Promise<RpmRoot> {
   const root = new RpmRoot(t);
-  await root.addPrograms('sh', 'mkdir', 'cp', 'cmp', 'getent', 'groupadd', 'useradd');
+  await root.addPrograms('sh', 'mkdir', 'cp', 'cmp', 'chgrp', 'chmod', 'grep', 'stat', 'getent', 'groupadd', 'useradd');
   for (const file of ['etc/passwd', 'etc/group', 'dev/null', 'calls']) root.write(file, '');
   root.write('bin/systemctl', `#!/bin/sh\n${systemctl}\n`, 0o755);
   mkdirSync(root.at('run/systemd/system'), { recursive: true });
   return root;
 }
+
+testUnless(missingRpm)(
+  'an upgrade closes the settings to other users, unless they need them to find the cluster',
+  async (t) => {
+    const root = await rootWith(t, 'true');
+    const file = await build(t, {});
+    const modesAfterUpgrade = async (settings) => {
+      const paths = ['etc/rollcall/rollcall.env', 'etc/rollcall/rollcall-backup.env'];
+      for (const path of paths) {
+        root.write(path, settings);
+        chmodSync(root.at(path), 0o644);
+      }
+      await root.rpm('-U', '--ignorearch', '--nodeps', '--replacepkgs', file);
+      return paths.map((path) => (statSync(root.at(path)).mode & 0o777).toString(8)).join();
+    };
+    const endpoints = 'ROLLCALL_ENDPOINTS=http://10.0.0.1:2379\n';
+
+    t.is(await modesAfterUpgrade('ROLLCALL_INIT=true\n'), '640,640');
+    t.is(await modesAfterUpgrade(`${endpoints}ROLLCALL_JOIN=rollcall1.host.x\n`), '640,640');
+    t.is(await modesAfterUpgrade(`${endpoints}ROLLCALL_USER=host:x\n`), '640,640');
+    t.is(await modesAfterUpgrade(`${endpoints}ROLLCALL_PASSWORD_FILE=/etc/x\n`), '644,640');
+  },
+);
 
 testUnless(missingRpm)('an RPM makes its users, keeps changed settings, restarts units and stops them', async (t) => {
   const root = await rootWith(t, '[ "$1" = show ] || echo "$*" >> /calls');

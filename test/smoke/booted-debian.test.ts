@@ -33,6 +33,7 @@ testUnless(missingBuilder ?? (await missingMachine()))('the package works on a b
 
   await succeed('groupadd --system rollcall && apt-get install -y /srv/first.deb');
   t.is((await run(`systemctl is-active ${roles}`)).stdout, 'inactive\n'.repeat(4));
+  t.is(await succeed('stat -c "%a %G" /etc/rollcall/rollcall.env'), '640 rollcall\n');
   t.not((await run('systemctl start rollcall-server')).code, 0);
   t.regex(await succeed('journalctl -u rollcall-server'), /ROLLCALL_SINGLE=yes/);
 
@@ -43,6 +44,7 @@ testUnless(missingBuilder ?? (await missingMachine()))('the package works on a b
     (await run('dig +short @127.0.0.1 -p 8600 web.service.rollcall.internal')).stdout === '10.0.0.9\n';
   await eventually('the service in DNS', isAnswered);
   await succeed('rollcall put a b');
+  await succeed('systemctl is-active rollcall-backup.timer && systemctl start rollcall-backup');
 
   copyFileSync(join(import.meta.dirname, 'restarts-under-load.js'), join(root, 'srv/restarts.mjs'));
   const restarts = 'rollcall-dns=10 rollcall-agent=3 rollcall-proxy=3';
