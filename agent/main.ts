@@ -37,7 +37,9 @@ import { ProbeGate } from './checks/probe-gate.ts';
 import { probeLookup } from './checks/probe-lookup.ts';
 import { watchClock } from './clock-watch.ts';
 import { type DataDirectory, openDataDirectory } from './data-directory.ts';
+import { checkDatacenter } from './datacenter-check.ts';
 import { openDefinitionDirectory } from './definitions/definition-directory.ts';
+import { DemandedProtection } from './demanded-protection.ts';
 import { startContainers } from './docker/docker-options.ts';
 import { lookForFormerId, savedNodeId } from './former-id.ts';
 import { apiDescriptors, type HttpListener, listenHttp, waitsLimit } from './listen.ts';
@@ -148,26 +150,34 @@ async function serve(setup: Setup): Promise<RunningRole> {
       (stopping ??= Promise.all([opened.stop({ handsOver }), handsOver || api?.leave()]).then(() => {}));
     closers.add(() => stopServices(expectsRestart() && values.dataDir !== '' && !values.leaveOnTerminate));
     await setup.acls?.logins.start();
+    const protection = new DemandedProtection({
+      ...setup,
+      places: httpPlaces,
+      hasClusterTls: setup.client.endpoints.every((url) => /^(?:https|unix)/.test(url)),
+      onProblems: (problems) => setup.problems.set('protection', problems),
+    });
     api = serveApi({
       ...setup,
       agent: opened.agent,
       listeners,
+      protection,
       fetchKeys,
       deregister: () => stopServices(false),
     });
     closers.add(() => api.close({ hasSuccessor: expectsRestart() && listeners.every(({ isKept }) => isKept) }));
-    await followFiles(setup, opened);
+    await followFiles(setup, opened, protection);
     // With other roles, startRoles does it when the last has started.
     if (!setup.isStarting()) await collectGarbage();
     api.serve();
-    await publish(setup, opened);
+    const { accepted, refused } = closers.own(checkDatacenter(setup.client, setup.datacenter, setup));
+    await publish(setup, opened, accepted);
     startReports(setup, opened);
     if (setup.upstream !== undefined && setup.details.id === undefined) keepFormerId(setup, opened);
     return {
       addresses: listeners.map(({ address }) => `http ${urlOf(address)}`),
       routes: { '--http-addr': api.routes },
-      // No error is a reason to end the agent; it keeps trying.
-      failed: new Promise(() => {}),
+      // No other error is a reason to end the agent; it keeps trying.
+      failed: refused,
       stop(signal) {
         stopSignal = signal;
         return closers.close();
@@ -252,14 +262,21 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
   return opened;
 }
 
-async function followFiles({ clock, closers, data, log, values }: Setup, opened: OpenedAgent): Promise<void> {
+async function followFiles(
+  { clock, closers, data, log, values }: Setup,
+  opened: OpenedAgent,
+  protection: DemandedProtection,
+): Promise<void> {
   if (values.configDir === '') return;
   const { last } = data.fileVersions;
   const directory = await openDefinitionDirectory({
     directory: values.configDir,
     clock,
     log,
-    onFiles: (files) => opened.setFiles(files),
+    onFiles(files) {
+      opened.setFiles(files);
+      protection.set(opened.agent.files.demands);
+    },
     ...(opened.agent.services().length + last.size === 0 ? {} : { earlier: last.keys() }),
   });
   closers.own(directory);
@@ -269,8 +286,8 @@ async function followFiles({ clock, closers, data, log, values }: Setup, opened:
   };
 }
 
-/** The first writes to the cluster. Resolves when the containers are known. */
-async function publish(setup: Setup, opened: OpenedAgent): Promise<void> {
+/** The first writes to the cluster, once that has `accepted` this host. Resolves when the containers are known. */
+async function publish(setup: Setup, opened: OpenedAgent, accepted: Promise<void>): Promise<void> {
   const { closers, data, engineSocket, identity, registry, values } = setup;
   const parts = {
     ...setup,
@@ -283,7 +300,7 @@ async function publish(setup: Setup, opened: OpenedAgent): Promise<void> {
   const containers = startContainers(engineSocket, values, parts);
   let hasSources = false;
   const expected = () => (hasSources ? opened.agent.publisher.expectedServices() : undefined);
-  registry.include(opened.begin(containers).written, expected);
+  registry.include(opened.begin(Promise.all([containers, accepted])).written, expected);
   closers.own(await containers);
   hasSources = true;
 }

@@ -29,6 +29,7 @@ import { addOperatorRoutes } from './monitoring/operator-routes.ts';
 import type { AgentValues } from './options.ts';
 import { addQueryRoutes } from './queries/query-routes.ts';
 import type { RegistryReader } from './registry-reader.ts';
+import type { ApiAccess } from './requests/api-access.ts';
 import type { ReadUses } from './requests/read-uses.ts';
 
 export interface ManagementParts extends RoleEnvironment, Pick<AgentSettings, 'datacenter' | 'identity' | 'upstream'> {
@@ -46,6 +47,7 @@ export interface ManagementParts extends RoleEnvironment, Pick<AgentSettings, 'd
 
 /** What these routes share with the rest of the API. */
 interface SharedWithApi {
+  readonly access: ApiAccess;
   readonly bodies: BodyReader;
   readonly kv: ConsulKv;
   readonly uses: ReadUses | undefined;
@@ -55,7 +57,7 @@ interface SharedWithApi {
 export function addManagementRoutes(
   router: Routes,
   parts: ManagementParts,
-  { bodies, kv, uses }: SharedWithApi,
+  { access, bodies, kv, uses }: SharedWithApi,
 ): readonly { close(): void }[] {
   const { acls, agent, client: service, clock, datacenter, deregister, fetchKeys, figures, leave, limitList } = parts;
   const { log, logFeed, metrics, random, registry, tasks, upstream, values } = parts;
@@ -78,7 +80,7 @@ export function addManagementRoutes(
   addCommandRoutes(router, { clock, datacenter, limitList, remote, service, values, virtualAddresses });
   addMetricsRoute(router, { figures, control: agent, audience: metrics.audience });
   addOperatorRoutes(router, coreSource(service));
-  addLeaveRoutes(router, { ...environment, ...(leave && { leave }), deregister, node, registry, service });
+  addLeaveRoutes(router, { ...environment, ...(leave && { leave }), access, deregister, node, registry, service });
   const monitors = logFeed === undefined ? [] : [addMonitorRoute(router, logFeed, node, limitList)];
   const streams = [...monitors, addDirectRoutes(router, { clock, limitList, polls, registry })];
   if (upstream !== undefined) return streams;

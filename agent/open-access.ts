@@ -9,6 +9,7 @@ import type { TokenSource } from '../common/port/serve/token-source.ts';
 import type { Clock, Timer } from '../common/runtime/clock.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { Agent } from './agent.ts';
+import type { DemandedProtection } from './demanded-protection.ts';
 import type { HttpListener } from './listen.ts';
 import type { RegistryReader } from './registry-reader.ts';
 import { ApiAccess } from './requests/api-access.ts';
@@ -21,11 +22,12 @@ interface AccessParts {
   readonly listeners: readonly HttpListener[];
   readonly log: Logger;
   readonly metrics: MetricsRegistry;
+  readonly protection: DemandedProtection;
   readonly registry: RegistryReader;
   readonly tokens: TokenSource;
 }
 
-export function openAccess({ acls, listeners, log, metrics, registry, tokens }: AccessParts): ApiAccess {
+export function openAccess({ acls, listeners, log, metrics, protection, registry, tokens }: AccessParts): ApiAccess {
   const isOpenPort = listeners.some(({ address }) => isOpenToNetwork(address));
   if (tokens.current === undefined && isOpenPort) {
     log.warn(
@@ -33,8 +35,9 @@ export function openAccess({ acls, listeners, log, metrics, registry, tokens }: 
         'rollcall token create FILE, then --http-token-file FILE',
     );
   }
-  const access = new ApiAccess({ acls, tokens, isOpenPort });
+  const access = new ApiAccess({ acls, tokens, isOpenPort, protection });
   tokens.onChange = () => access.tokensChanged();
+  protection.onRefusal = () => access.tokensChanged();
   const catalog = (): Catalog => registry.resolver.status.catalog;
   if (acls) metrics.audience = audienceOf(acls, catalog, (client) => access.rightsOf(client));
   return access;

@@ -43,12 +43,15 @@ export const options = defineOptions({
     'TOKEN',
     'one token that the HTTP API accepts; --http-token-file or an environment variable is safer',
   ),
-  'data-dir': text(
-    'DIR',
-    'directory in which the agent saves check states and the registrations made over the HTTP API; if unset, a restart loses both',
-  ),
+  'data-dir': {
+    ...text(
+      'DIR',
+      'directory in which the agent saves check states and the registrations made over the HTTP API; with --data-dir=, a restart loses both',
+    ),
+    defaultText: '$XDG_STATE_HOME/rollcall/nodes/<node>',
+  },
   'leave-on-terminate': flag(
-    'deregister the services on SIGTERM as well as on SIGINT; by default, an agent with --data-dir leaves them registered for --lease-ttl, so that a restart causes no gap',
+    'deregister the services on SIGTERM as well as on SIGINT; by default, an agent leaves them registered for --lease-ttl, so that a restart causes no gap',
   ),
   'leave-exit-code': {
     kind: 'integer',

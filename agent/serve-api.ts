@@ -17,6 +17,7 @@ import { agentDashboard, commandAccess } from './agent-dashboard.ts';
 import { agentRequestListener } from './agent-routes.ts';
 import type { AgentSettings } from './agent-settings.ts';
 import { IgnoredFields } from './definitions/ignored-fields.ts';
+import type { DemandedProtection } from './demanded-protection.ts';
 import { CatalogRoom } from './external/catalog-room.ts';
 import { ExternalNodes } from './external/external-nodes.ts';
 import { Transactions } from './external/transactions.ts';
@@ -34,6 +35,7 @@ const renewTimeoutMs = 2000;
 
 export interface ApiParts extends ManagementParts, Pick<AgentSettings, 'tokens'> {
   readonly listeners: readonly HttpListener[];
+  readonly protection: DemandedProtection;
   /** See `SharedParts`. */
   readonly isStarting: () => boolean;
 }
@@ -54,7 +56,7 @@ export function serveApi(parts: ApiParts): AgentApi {
   const { node } = parts.identity;
   const environment = { clock, random, log, tasks, limitList };
   limitList?.add(agent.polls.limit);
-  const access = openAccess({ acls, listeners, log, metrics, registry, tokens });
+  const access = openAccess({ acls, listeners, log, metrics, protection: parts.protection, registry, tokens });
   const reviews = reviewReaders(access, { acls, clock, polls: agent.polls });
   const bodies = new BodyReader(clock, requestBytesMax);
   const unread = new UnreadSockets(clock);
@@ -103,7 +105,7 @@ export function serveApi(parts: ApiParts): AgentApi {
     acls,
     ...(acls && { confirmAcls: rulesConfirmation(acls.rules, kv) }),
     audience: metrics.audience,
-    addManagement: (router) => void streams.push(...addManagementRoutes(router, parts, { bodies, kv, uses })),
+    addManagement: (router) => void streams.push(...addManagementRoutes(router, parts, { access, bodies, kv, uses })),
     bodies,
     clock,
     dashboard,

@@ -29,6 +29,7 @@ import * as proxy from '../proxy/main.ts';
 import { withSlash } from '../registry/catalog/registry-options.ts';
 import { defaultPrefix } from '../registry/records/declaration.ts';
 import { ownNodeName } from '../registry/records/names/node-name.ts';
+import { homeOf } from '../registry/sites/site-options.ts';
 import { withFounderToken } from './founder-token.ts';
 import { intentionsOpener } from './host-intentions.ts';
 import { type HostValues, type PartName, valuesOf, withHostFlags } from './host-options.ts';
@@ -135,7 +136,13 @@ export async function start(
   const handover = given.proxy ? await Handover.open(environment) : undefined;
   const node = valuesOf('agent', given).node || ownNodeName();
   const joining = { ...environment, exchange };
-  const joined = await JoinedHost.open({ ...joining, values: await withFounderToken(given, joining), node });
+  const { datacenter } = homeOf(given);
+  const joined = await JoinedHost.open({
+    ...joining,
+    values: await withFounderToken(given, joining),
+    node,
+    datacenter,
+  });
   const values = { ...given, ...joined?.settings };
   // The agent, which has the dashboard, starts before the responder.
   let neighbor: DnsNeighbor | undefined;

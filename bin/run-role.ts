@@ -21,6 +21,7 @@ import { type RoleEnvironment, type RunningRole, type StopSignal, UsageError } f
 import { TaskList } from '../common/runtime/tasks/task-list.ts';
 import { versionText } from '../common/version-text.ts';
 import { createLogger } from '../common/winston-log.ts';
+import { defaultDataDir } from './default-data-dir.ts';
 import { roleHelp } from './help.ts';
 import type { ProcessShell } from './process-shell.ts';
 import { loadRoleSettings } from './role-settings.ts';
@@ -90,10 +91,14 @@ async function run(name: ServingName, argv: readonly string[], context: RunConte
   const flagOf = (place: string): string | undefined => flagWith(place, loaded.values);
   const awaited = name === 'server' ? undefined : new AwaitedAddresses({ ...environment, hasAddress, flagOf });
   bindEarly(awaited);
-  const start = (): Promise<RunningRole> =>
-    module
-      .start(loaded.values as never, environment)
+  const start = async (): Promise<RunningRole> => {
+    const lacksDataDir = hasAgent && !loaded.origins.has('data-dir');
+    const defaults = lacksDataDir ? { dataDir: defaultDataDir(loaded.values as never, shell.env) } : undefined;
+    if (defaults) log.info('using the default --data-dir', defaults);
+    return module
+      .start({ ...loaded.values, ...defaults } as never, environment)
       .catch((error: unknown) => startProxyInstead(error, withoutOwn(shell.env, table, prefixes), environment));
+  };
   const patience = sockets && context.clock.after(inheritedMsMax, () => sockets.dropUnused());
   const exitCode = await supervise({
     start: () =>

@@ -66,6 +66,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'datacenter add': ['dc2 --join-file dc2.token'],
   'datacenter list': [''],
   'datacenter remove': ['dc2'],
+  'datacenter rename': ['eu'],
   'earlier-values keep': ['config/ features/'],
   'earlier-values purge': ['config/db/password'],
   'acl import': ['--consul-addr http://10.0.0.1:8500 --consul-token-file management.token'],

@@ -49,7 +49,7 @@ import { serviceShow } from './service/show.ts';
 import { serviceTraffic } from './service/traffic.ts';
 import { serviceWait } from './service/wait.ts';
 import { serviceWatch } from './service/watch.ts';
-import { datacenterAdd, datacenterList, datacenterRemove } from './sites/datacenter.ts';
+import { datacenterAdd, datacenterList, datacenterRemove, datacenterRename } from './sites/datacenter.ts';
 import { servicePolicy } from './sites/policy.ts';
 import { status } from './status/status.ts';
 import type { Verb } from './verb.ts';
@@ -127,6 +127,7 @@ export const registryVerbs: readonly Verb[] = [
   datacenterAdd,
   datacenterList,
   datacenterRemove,
+  datacenterRename,
   kvGet,
   kvPut,
   kvList,
@@ -263,7 +264,7 @@ export const groupSummaries: Readonly<Record<string, string>> = {
   service: 'registers, lists and resolves services',
   node: 'lists the nodes, and drains them',
   intention: 'who may call a service',
-  datacenter: 'the other datacenters that this cluster knows',
+  datacenter: 'the name of this datacenter, and the others that it knows',
   kv: "reads, writes, exports and imports Consul's keys",
   'earlier-values': 'which replaced values of keys are kept for 30 days; purges them',
   acl: "Consul's ACLs: imports, enables and explains them",

@@ -58,6 +58,7 @@ export class FollowedAcls {
   #mirror: ReturnType<typeof createMirror> | undefined;
   #attempt: Attempt | undefined;
   #wasOn = false;
+  #isDemanded = false;
   #trouble: AclReport['trouble'];
   #defaultToken: DefaultToken | undefined;
   #logged: string | undefined;
@@ -68,7 +69,14 @@ export class FollowedAcls {
   }
 
   get mode(): AclMode {
-    return this.knowledge === 'missing' ? 'enforce' : (this.table.mode ?? 'off');
+    return this.knowledge === 'missing' || this.#isDemanded ? 'enforce' : (this.table.mode ?? 'off');
+  }
+
+  /** While this host's own files ask for ACLs, it enforces them whatever the cluster's mode is. */
+  demand(isDemanded: boolean): void {
+    if (isDemanded === this.#isDemanded) return;
+    this.#isDemanded = isDemanded;
+    this.#tell();
   }
 
   get report(): AclReport {
@@ -200,8 +208,9 @@ export class FollowedAcls {
       this.#log('error', `the cluster has lost its ACLs, so the last ones stay in force; ${lostAdvice}`);
     } else {
       [this.table, this.knowledge] = [this.#stored, 'known'];
-      this.#wasOn = this.mode !== 'off';
-      if (this.#wasOn || this.#logged !== undefined) this.#log('info', modeTexts[this.mode]);
+      const { mode = 'off' } = this.table;
+      this.#wasOn = mode !== 'off';
+      if (this.#wasOn || this.#logged !== undefined) this.#log('info', modeTexts[mode]);
     }
     this.#save();
     this.#changed();
@@ -235,8 +244,12 @@ export class FollowedAcls {
   }
 
   #changed(): void {
-    this.version++;
     this.#attempt?.end();
+    this.#tell();
+  }
+
+  #tell(): void {
+    this.version++;
     for (const listener of this.#listeners) listener();
   }
 

@@ -21,7 +21,8 @@ export function audienceOf(
 ): Audience {
   return (client) => {
     const { knowledge, report } = acls.rules;
-    if (knowledge === 'unknown') return report.trouble === 'denied' || isFromThisHost(client) ? undefined : noSight;
+    if (knowledge === 'unknown' && !acls.isOn)
+      return report.trouble === 'denied' || isFromThisHost(client) ? undefined : noSight;
     const access = acls.accessOf(undefined, undefined, acls.isOn ? rightsOf(client) : undefined);
     if (limitsOf(access, catalog()) === undefined) return undefined;
     const spellings = new Map<string, readonly string[]>();

@@ -49,6 +49,7 @@ const answersMax = 4;
 export interface JoinedHostOptions extends MachineEnvironment {
   readonly values: JoinValues & RoleClientValues & { readonly dataDir: string };
   readonly node: string;
+  readonly datacenter?: string;
 }
 
 export class HostIdentity {
@@ -183,7 +184,7 @@ export class HostIdentity {
   }
 
   async #ask(ask: HostAsk, send: typeof askCluster): Promise<HostRequest> {
-    const { clock, log, values } = this.#options;
+    const { clock, datacenter, log, values } = this.#options;
     const { self } = this;
     const key = ask.key === 'own' ? this.#key : await this.#nextKey();
     // The cluster may take the token although its answer is lost. A process with another token must then renew too.
@@ -191,7 +192,7 @@ export class HostIdentity {
       await this.#keep({ ...this.#state, dueMs: 0 });
     const before = this.#state;
     const request = requestOf(before, self, ask);
-    const body = request.secret === undefined ? request : { ...request, ...readCredentials(values) };
+    const body = request.secret === undefined ? request : { ...request, ...readCredentials(values), datacenter };
     const alsoTrusted = hasNewToken(before, self) ? self.token!.authority : undefined;
     const onClock = (aheadMs: number): void => {
       this.clockAheadMs = aheadMs;

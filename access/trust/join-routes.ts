@@ -36,6 +36,8 @@ export interface WaitingBody extends RefusalBody {
 /** Joins with a secret. Without one, it renews the certificate of a recorded key. */
 export interface HostRequest {
   readonly node: string;
+  /** A new host must be of the cluster's datacenter. No sync sends it, and no host before 0.8.0. */
+  readonly datacenter?: string | undefined;
   readonly secret?: string | undefined;
   /** Instead of `secret`: the token that this host has joined with. It does not undo a removal. */
   readonly usedSecret?: string | undefined;

@@ -6,6 +6,7 @@
 import { isMapping } from '../../common/runtime/parsed-values.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
 import { type TranslatedCheck, translateCheck } from './consul-check.ts';
+import { type Demand, demandsOf } from './consul-demands.ts';
 import { ConsulFields } from './consul-fields.ts';
 import { type TranslatedService, translateService } from './consul-service.ts';
 import { consulSettingWarning } from './consul-settings.ts';
@@ -25,6 +26,7 @@ export interface ConsulFile {
   readonly addedChecks: readonly AddedCheck[];
   /** The ids of services that have a check with a problem. They are not registered without it. */
   readonly incomplete: readonly string[];
+  readonly demands: readonly Demand[];
 }
 
 /** A check of a service in another file. */
@@ -64,6 +66,12 @@ export function readConsulFile(file: Fields, reader: FieldReader, defaults: Defi
   const distrust = (value: unknown): void => {
     for (const id of mentionedServices(JSON.stringify(value))) incomplete.add(id);
   };
+  const demands = demandsOf(file);
+  for (const name of Object.keys(file)) {
+    const [warning, demand] = [consulSettingWarning(name), demands.find(({ setting }) => setting === name)];
+    const closing = demand === undefined ? '' : `; a host that lacks ${demand.protection} stays closed`;
+    if (warning !== undefined) reader.warn([name], warning + closing);
+  }
   const { given, checks } = sorted(file, reader, distrust);
   /** Also those with a problem. */
   const own = new Set(given.map(({ value }) => idOf(new ConsulFields(value))));
@@ -105,6 +113,7 @@ export function readConsulFile(file: Fields, reader: FieldReader, defaults: Defi
     nodeChecks,
     addedChecks,
     incomplete: [...incomplete],
+    demands,
   };
 }
 
@@ -133,9 +142,8 @@ function sorted(
   const given: Placed[] = [];
   const checks: Placed[] = [];
   for (const [name, content] of Object.entries(file)) {
-    const setting = consulSettingWarning(name);
-    if (setting !== undefined) reader.warn([name], setting);
-    else if (!known.includes(name.toLowerCase())) {
+    if (consulSettingWarning(name) !== undefined) continue;
+    if (!known.includes(name.toLowerCase())) {
       reader.unknownField([name], known);
       refused(content);
     } else if (content !== null) {

@@ -11,6 +11,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { CheckDefinition } from '../checks/check-definition.ts';
+import type { Demand } from './consul-demands.ts';
 import type { AddedCheck } from './consul-file.ts';
 import { noEffect, type Problem } from './field-reader.ts';
 import { type FileDefinitions, firstOf, type ParsedDefinitions, parseDefinitions } from './parse-definitions.ts';
@@ -45,6 +46,10 @@ export interface SourcedService {
 export interface SourcedCheck {
   readonly source: string;
   readonly definition: CheckDefinition;
+}
+
+export interface SourcedDemand extends Demand {
+  readonly source: string;
 }
 
 export interface LoadedDefinitions {
@@ -94,6 +99,10 @@ export class DefinitionFiles {
   /** The files that keep the ids that others define, too. An agent without a disk forgets them. */
   get contestedOwners(): Readonly<Record<string, string>> {
     return Object.fromEntries([...this.#contested].map((key) => [key, this.#owners.get(key)!]));
+  }
+
+  get demands(): readonly SourcedDemand[] {
+    return [...this.#effective].flatMap(([source, { demands = [] }]) => demands.map((it) => ({ ...it, source })));
   }
 
   /** The ids of all services. */
@@ -278,6 +287,7 @@ function fewPerFile(problems: readonly Problem[]): readonly Problem[] {
 function combined(file: FileDefinitions, before: FileDefinitions): FileDefinitions {
   return {
     incomplete: file.incomplete ?? before.incomplete ?? [],
+    demands: withMissing(file.demands ?? [], before.demands ?? [], ({ protection }) => protection),
     services: withMissing(file.services, before.services, ({ id }) => id),
     nodeChecks: withMissing(file.nodeChecks ?? [], before.nodeChecks ?? [], ({ id }) => id),
     addedChecks: withMissing(file.addedChecks ?? [], before.addedChecks ?? [], (each) =>

@@ -13,6 +13,7 @@ import { readYaml } from '../../common/files/yaml-documents.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
 import { isMapping } from '../../common/runtime/parsed-values.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
+import { type Demand, mentionedDemands } from './consul-demands.ts';
 import { type AddedCheck, isConsulFile, mentionedServices, readConsulFile } from './consul-file.ts';
 import { FieldReader, noEffect, type Problem } from './field-reader.ts';
 import { hclOutline } from './hcl-outline.ts';
@@ -34,6 +35,7 @@ export interface FileDefinitions {
   readonly addedChecks?: readonly AddedCheck[];
   /** The ids of services for which the file has a check that cannot be used. */
   readonly incomplete?: readonly string[];
+  readonly demands?: readonly Demand[];
 }
 
 export interface ParsedDefinitions extends FileDefinitions {
@@ -74,7 +76,13 @@ function parseText(name: string, text: string, defaults: DefinitionDefaults, was
   } catch (error) {
     if (!(error instanceof FileProblem)) throw error;
     const problem = { source: name, line: error.line, field: '', message: error.reason };
-    return { services: [], problems: [problem], incomplete: mentionedServices(text) };
+    const demands = mentionedDemands(text);
+    return {
+      services: [],
+      problems: [problem],
+      incomplete: mentionedServices(text),
+      ...(demands.length > 0 && { demands }),
+    };
   }
 }
 
@@ -116,6 +124,7 @@ function readDocuments(
     nodeChecks: files.flatMap(({ nodeChecks = [] }) => nodeChecks),
     addedChecks: files.flatMap(({ addedChecks = [] }) => addedChecks),
     incomplete: files.flatMap(({ incomplete = [] }) => incomplete),
+    demands: files.flatMap(({ demands = [] }) => demands),
   };
   if ([problems, warnings, ...Object.values(all)].every((list) => list.length === 0)) {
     warnings.push(noEffect({ source, line: undefined, field: '' }, 'it defines no service and no check'));

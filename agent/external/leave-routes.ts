@@ -13,6 +13,7 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { forgetNode, markAsLeft, wasMember } from '../../registry/forget-node.ts';
 import { quoted } from '../../registry/records/names/dns-label.ts';
 import { Refusal } from '../refusal.ts';
+import type { ApiAccess } from '../requests/api-access.ts';
 import { callerOf } from '../requests/caller.ts';
 import { clientText } from '../requests/client-text.ts';
 import { asked } from '../requests/kv-answers.ts';
@@ -26,18 +27,25 @@ const looks = { count: 3, pauseMs: 1_000 } as const;
 const shownWithinMs = 3_000;
 
 export interface LeaveRoutesOptions extends RoleEnvironment, Pick<ExternalNodesOptions, 'node' | 'registry'> {
+  readonly access: Pick<ApiAccess, 'isAdministrator'>;
   readonly service: Service;
   /** Removes the registrations of this host. Never rejects. */
   readonly deregister: () => Promise<void>;
 }
 
 export function addLeaveRoutes(router: Routes, options: LeaveRoutesOptions): void {
-  const { deregister, leave, log, node } = options;
+  const { access, deregister, leave, log, node } = options;
   router.put(
     '/v1/agent/leave',
     writes(() => [toWrite('agent', node)]),
     async (context) => {
       if (leave === undefined) throw new Refusal(400, 'this process cannot leave; send it SIGINT');
+      if (!(await access.isAdministrator(context.req, toWrite('agent', node)))) {
+        throw new Refusal(
+          403,
+          "Permission denied: only root, the host's own user, or a client with a token may stop this host",
+        );
+      }
       log.warn('leaving, as a client has asked', { by: clientText(context) });
       // A script may switch the machine off as soon as it has the answer.
       await deregister();

@@ -4,15 +4,19 @@
 // Consul's: status 403, and texts that its client libraries look for.
 
 import type { IncomingMessage } from 'node:http';
+import { TLSSocket } from 'node:tls';
 import type { HostAcls } from '../../access/acl/host-acls.ts';
 import { isFromThisHost, tokenIn, tokenRights } from '../../access/acl/operations-sight.ts';
-import { Rights } from '../../access/acl/rights.ts';
+import { type Need, Rights } from '../../access/acl/rights.ts';
 import { hiddenSecret } from '../../common/consul/consul-api.ts';
+import { socketUser } from '../../common/host/socket-user.ts';
+import { peerUser } from '../../common/port/listener/kernel-tcp.ts';
 import type { AccessScope } from '../../common/port/serve/access-tokens.ts';
 import type { TokenSource } from '../../common/port/serve/token-source.ts';
 import { TransientListeners } from '../../common/runtime/transient-map.ts';
 import type { Changes } from '../../common/runtime/wait.ts';
 import { labelledKinds } from '../../registry/records/access/acl-records.ts';
+import type { DemandedProtection } from '../demanded-protection.ts';
 import { Caller, unknownSecret } from './caller.ts';
 
 /** Under ACLs, a token of the host's file may do what it did before, which does not include managing them. */
@@ -31,6 +35,7 @@ export interface ApiAccessOptions {
    * address, a Unix socket, or a port that asks for certificates.
    */
   readonly isOpenPort: boolean;
+  readonly protection?: Pick<DemandedProtection, 'refusal'>;
 }
 
 export type ApiClient = Pick<IncomingMessage, 'headers' | 'socket'>;
@@ -83,7 +88,8 @@ export class ApiAccess {
    * `isTokenOptional`: a secret that nobody knows counts as none.
    */
   refusal(right: AccessScope, client: ApiClient, { isTokenOptional = false } = {}): string | undefined {
-    const { acls } = this.#options;
+    const { acls, protection } = this.#options;
+    if (protection?.refusal !== undefined) return protection.refusal;
     const secret = acls?.rules.mode === 'enforce' ? tokenIn(client.headers) : undefined;
     if (secret !== undefined && acls!.isCredential(secret)) return undefined;
     const refusal = this.#ownRefusal(right, client);
@@ -103,6 +109,21 @@ export class ApiAccess {
     if (scope !== undefined) return localRights[scope];
     if (acls === undefined || this.refusal('read', client) !== undefined) return undefined;
     return this.#ofClosedPorts.has(client.socket) ? acls.holderOf(secret)?.rights : tokenRights(acls, client);
+  }
+
+  /**
+   * Whether the client has shown that it may stop this host: by a token or a certificate of its own, or as root or as
+   * this host's user. A default token proves nothing, because every account of the machine has it.
+   */
+  async isAdministrator(client: ApiClient, need: Need): Promise<boolean> {
+    const { acls, tokens } = this.#options;
+    const [secret, socket] = [tokenIn(client.headers), client.socket];
+    if (secret !== undefined && tokens.current?.scopeOf(secret) === 'write') return true;
+    if (secret !== undefined && acls?.isOn && acls.isCredential(secret))
+      return this.callerOf(client, '').access.has(need);
+    if (socket instanceof TLSSocket && socket.authorized) return true;
+    const user = socket.remoteAddress === undefined ? peerUser(socket) : await socketUser(socket);
+    return user !== undefined && (user === 0 || user === process.getuid?.());
   }
 
   /** Ends the streams and blocking queries of revoked tokens. */

@@ -49,6 +49,10 @@ export class FileSource {
     return this.#inLastFiles.has(id);
   }
 
+  get demands(): DefinitionFiles['demands'] {
+    return this.#files.demands;
+  }
+
   /** The definition files that keep the ids that others define, too. */
   get contestedOwners(): Readonly<Record<string, string>> {
     return this.#files.contestedOwners;

@@ -5,10 +5,14 @@ import { accessPath } from '../../access/trust/remote-access.ts';
 import type { RoutingTable } from '../../registry/catalog/routing-table.ts';
 import { type Instance, isServing } from '../../registry/records/instances/instance.ts';
 import { intentionRecords } from '../../registry/records/intentions/intention.ts';
+import { dayMs } from '../../registry/records/lifetimes.ts';
 import { defaultDatacenter } from '../../registry/records/names/dns-label.ts';
 import type { Node } from '../../registry/records/nodes/node.ts';
+import { foreignHostRecord } from '../../registry/records/routing/datacenter-record.ts';
 import { everyService, policyName } from '../../registry/records/routing/routing-keys.ts';
 import { rulesRecords } from '../../registry/records/routing/service-rules.ts';
+import { storeOf } from '../cluster-call.ts';
+import { ifAllowed } from '../exit-error.ts';
 import { linkProblem } from '../reads/remote-session.ts';
 import { readRoutingIfAllowed } from '../reads/routing-read.ts';
 import type { Session } from '../session.ts';
@@ -35,6 +39,7 @@ export async function siteFindings(
     ),
     ...(await linkFindings(session, table)),
     ...nameFindings(table, agents),
+    ...(await foreignHostFindings(session, agents)),
     ...policyFindings(table, agents, knowsOthers),
     ...(await failoverFindings(session, table, instances)),
   ];
@@ -70,8 +75,19 @@ function nameFindings({ datacenters }: RoutingTable, agents: readonly Node[]): F
     const hosts = agents.filter(({ datacenter = defaultDatacenter }) => datacenter === name);
     return `${name} (${someNames(hosts)})`;
   });
-  const advice = 'give all hosts of this cluster one --datacenter, which no other datacenter has';
+  const advice =
+    'run "rollcall datacenter rename" with a name that no other datacenter has, and give all hosts that --datacenter';
   return [problem('datacenters', `hosts call this datacenter ${text.join(' and ')}`, advice)];
+}
+
+async function foreignHostFindings(session: Session, agents: readonly Node[]): Promise<Finding[]> {
+  const refused = (await ifAllowed(foreignHostRecord.get(storeOf(session))))?.record;
+  if (refused === undefined || session.clock.wallMs() - refused.atMs > dayMs) return [];
+  if (agents.some(({ name }) => name === refused.node)) return [];
+  const text = `${refused.node} has a join token of this cluster, but was refused as a host of ${refused.datacenter}`;
+  return [
+    warning('datacenters', text, 'correct its --datacenter, or its token, and revoke the token if it has leaked'),
+  ];
 }
 
 function policyFindings(

@@ -1,4 +1,4 @@
-// `datacenter add`, `list` and `remove`: the other datacenters that the hosts of this cluster know.
+// `datacenter add`, `list`, `remove` and `rename`: the datacenters that the hosts of this cluster know.
 
 import { addLink } from '../../access/join/add-link.ts';
 import { JoinStore } from '../../access/join/join-store.ts';
@@ -12,13 +12,14 @@ import {
   LeaseTimeToLiveRequest,
 } from '../../common/wire/api/generated/messages.ts';
 import { authorityRecord } from '../../registry/records/access/join-records.ts';
-import { defaultDatacenter } from '../../registry/records/names/dns-label.ts';
+import { defaultDatacenter, labelProblem } from '../../registry/records/names/dns-label.ts';
 import {
   type DatacenterRecord,
   datacenterLimits,
   datacenterNamesRecord,
   datacenterProblem,
   datacenterRecords,
+  ownDatacenterRecord,
   parseRemoteUrls,
 } from '../../registry/records/routing/datacenter-record.ts';
 import { storeOf } from '../cluster-call.ts';
@@ -144,6 +145,24 @@ export const datacenterRemove = defineVerb({
     if (table.datacenters.get(name)?.link !== undefined) session.out.complain(`Warning: ${linkStays(name)}`);
     const users = [...policies].flatMap(([service, policy]) => (policy?.failover.includes(name) ? [service] : []));
     if (users.length > 0) session.out.complain(`Warning: these policies now skip ${name}: ${users.join(', ')}`);
+    return 0;
+  },
+});
+
+export const datacenterRename = defineVerb({
+  name: 'datacenter rename',
+  usage: 'NAME',
+  summary: "changes the name of this cluster's own datacenter",
+  details: 'Running hosts keep the old name. From now on, a host starts only with --datacenter NAME.',
+  options: noOptions,
+  async run({ args, session }) {
+    const name = nameOf(args, 'rename');
+    const problem = labelProblem('datacenter', name);
+    if (problem !== undefined) throw usageError(problem);
+    if ((await readRouting(session)).table.datacenters.has(name))
+      throw failure(`${name} is the name of another datacenter; see "rollcall datacenter list"`);
+    await ownDatacenterRecord.put(storeOf(session), '', name);
+    session.out.write(`this datacenter is ${name}; restart each host with ROLLCALL_DATACENTER=${name}\n`, { name });
     return 0;
   },
 });

@@ -16,7 +16,7 @@ export const siteOptions = defineOptions({
     placeholder: 'NAME',
     env: ['ROLLCALL_DATACENTER'],
     section,
-    help: "name of this cluster's datacenter, as used in web.service.NAME.DOMAIN and ?dc=NAME",
+    help: "name of this cluster's datacenter, as used in web.service.NAME.DOMAIN and ?dc=NAME; the cluster refuses a host with another name",
   },
   zone: {
     kind: 'string',

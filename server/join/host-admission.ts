@@ -36,6 +36,8 @@ import { nodeKey } from '../../registry/records/layouts/key-layout.ts';
 import { agentHolder, leaseRecords } from '../../registry/records/leases/lease-record.ts';
 import { failedNodeRecords } from '../../registry/records/nodes/node.ts';
 import { readerRecordsOf } from '../../registry/records/reports/reader-record.ts';
+import { foreignHostRecord } from '../../registry/records/routing/datacenter-record.ts';
+import { datacenterRefusal } from '../../registry/sites/own-datacenter.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import type { CoreIdentity } from './core-identity.ts';
 import { joinedHostMark } from './host-connections.ts';
@@ -80,6 +82,7 @@ export async function answerHost(
     const terms = { signer: identity.signer.digest, clusterId: clusterIdOf(parts), nowMs: clock.wallMs() };
     const facts = { request, records, live, agents, role, hasUser: roles !== undefined, ownsByHand: ownsName };
     const step = admitHost({ ...facts, ...terms });
+    if (holder === undefined) await refuseOtherDatacenter(parts, request);
     if ('drainsFrom' in step) await copyDrains(store.service, { from: step.drainsFrom, to: node });
     return [records, step];
   });
@@ -115,6 +118,14 @@ async function takeSteps(store: JoinStore, decide: () => Promise<[KnownRecords, 
     } else if ((await store.commit(records, step)) && step.note !== undefined) await clearHost(store, step.note.node);
   }
   throw changing();
+}
+
+async function refuseOtherDatacenter({ clock, store }: HostParts, { datacenter, node }: HostRequest): Promise<void> {
+  if (datacenter === undefined) return;
+  const refusal = await datacenterRefusal(store, datacenter);
+  if (refusal === undefined) return;
+  await unless(['noSpace'], () => foreignHostRecord.put(store, '', { node, datacenter, atMs: clock.wallMs() }));
+  throw new JoinRefused(refusal);
 }
 
 function changing(): JoinDelayed {

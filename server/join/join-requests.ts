@@ -5,7 +5,7 @@ import { createPublicKey } from 'node:crypto';
 import * as join from '../../access/trust/join-routes.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
 import { segmentProblem } from '../../registry/records/layouts/key-layout.ts';
-import { labelOfService } from '../../registry/records/names/dns-label.ts';
+import { labelOfService, labelProblem } from '../../registry/records/names/dns-label.ts';
 import { nodeNameProblem } from '../../registry/records/names/node-name.ts';
 import { isPeerUrl } from '../peer/peer-target.ts';
 
@@ -49,6 +49,7 @@ export function hostRequest(fields: Fields): join.HostRequest {
   return {
     node: text(fields.node, 'node', nodeName),
     formerNode: optional(fields.formerNode, 'formerNode', nodeName),
+    datacenter: optional(fields.datacenter, 'datacenter', (name) => labelProblem('datacenter', name)),
     canChangeKey: fields.canChangeKey === true,
     isFormerOver: fields.isFormerOver === true,
     home: optional(fields.home, 'home'),

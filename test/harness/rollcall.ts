@@ -2,6 +2,7 @@
 // directories. Everything that a test starts ends with the test.
 
 import { type ChildProcess, type ChildProcessByStdio, execFile, spawn, spawnSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { existsSync, mkdtempSync, statfsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -113,7 +114,8 @@ export function spawnProgram(
 ): Running {
   const child = spawn(argv[0]!, argv.slice(1), {
     stdio: [stdin, 'pipe', 'pipe', ...descriptors],
-    env: cleanEnvironment(env),
+    // Hosts of different tests often have the same name.
+    env: cleanEnvironment({ XDG_STATE_HOME: join(process.cwd(), `.state-${randomUUID()}`), ...env }),
   }) as ChildProcessByStdio<Writable | null, Readable, Readable>;
   const text = { stdout: '', stderr: '', both: '' };
   for (const stream of ['stdout', 'stderr'] as const)

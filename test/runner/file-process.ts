@@ -19,7 +19,8 @@ const directory = mkdtempSync(join(tmpdir(), `rollcall-test-${process.env.TEST_R
 chmodSync(directory, 0o755);
 process.chdir(directory);
 process.env.PWD = directory;
-// Commands must not find the profile of the person who runs the tests.
+// Commands must not find the profile or the hosts of the person who runs the tests.
+process.env.XDG_STATE_HOME = join(directory, '.state');
 process.env.XDG_CONFIG_HOME = join(directory, '.config');
 
 /** Only Linux tells about children: `cutime` and `cstime` in proc_pid_stat(5). */

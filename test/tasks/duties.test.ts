@@ -30,6 +30,7 @@ const notWritten = [
   '/rollcall/registry/format',
   '/rollcall/registry/backlog',
   '/rollcall/registry/jitter',
+  '/rollcall/registry/own-datacenter',
   '/rollcall/usage/well-known',
   '/rollcall/usage/calendar',
 ];

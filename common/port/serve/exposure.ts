@@ -38,6 +38,6 @@ function isReachable({ host, path }: ListenAddress): boolean {
   return path === undefined && host !== 'localhost' && !isLoopback(host);
 }
 
-function asksForCertificate({ tls, alsoPlain = false }: ListenAddress): boolean {
+export function asksForCertificate({ tls, alsoPlain = false }: ListenAddress): boolean {
   return tls?.options.requestCert === true && !alsoPlain;
 }

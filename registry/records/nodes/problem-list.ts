@@ -17,6 +17,7 @@ export type ProblemSubject =
   | 'limits'
   | 'listeners'
   | 'login file'
+  | 'protection'
   | 'registrations'
   | 'rights'
   | 'tasks'

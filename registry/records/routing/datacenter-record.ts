@@ -7,7 +7,7 @@ import * as field from '../../../common/records/fields.ts';
 import { messageOf } from '../../../common/runtime/error-text.ts';
 import { checkedJson, type Parsed } from '../../../common/runtime/json-in.ts';
 import { declareKey, declareRecord } from '../declaration.ts';
-import { untilDeleted } from '../lifetimes.ts';
+import { overwritten, untilDeleted } from '../lifetimes.ts';
 import { labelProblem, quoted } from '../names/dns-label.ts';
 
 export const datacenterLimits = { count: 64, urls: 16, nameOctets: 32 } as const;
@@ -87,6 +87,24 @@ export const datacenterNamesRecord = declareKey({
   lifetime: untilDeleted,
   restore: 'always',
   encoding: 'text',
+});
+
+export const ownDatacenterRecord = declareKey({
+  key: 'registry/own-datacenter',
+  description: "the name of this cluster's datacenter; hosts with another `--datacenter` are refused",
+  writers: ['keeper', 'core', 'operator'],
+  lifetime: untilDeleted,
+  encoding: 'text',
+});
+
+/** Such a machine has a valid token, which its operators may want to revoke. */
+export const foreignHostRecord = declareRecord({
+  key: 'registry/foreign-host',
+  description: 'the last host that had a valid join token, but was refused for its `--datacenter`',
+  writers: ['core'],
+  lifetime: overwritten,
+  schema: v.object({ node: v.string(), datacenter: v.string(), atMs: v.number() }),
+  unreadable: 'absent',
 });
 
 /** Why another datacenter cannot have this name, or undefined. */

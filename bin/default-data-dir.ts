@@ -1,0 +1,32 @@
+// Where a host or an agent keeps its data if --data-dir is not given.
+
+import { existsSync } from 'node:fs';
+import { userInfo } from 'node:os';
+import { isAbsolute, join } from 'node:path';
+import type { Environment } from '../common/config/environment.ts';
+import { attempt } from '../common/runtime/attempt.ts';
+import { directoryUser } from '../common/runtime/disk/directory-user.ts';
+import { StartError, UsageError } from '../common/runtime/role.ts';
+import { ownNodeName } from '../registry/records/names/node-name.ts';
+
+interface NodeValues {
+  readonly node: string;
+  /** Only a host has it. */
+  readonly agent?: boolean;
+}
+
+/** Throws a UsageError for a user without a home, and a StartError if another process uses the directory. */
+export function defaultDataDir({ agent = true, node }: NodeValues, { HOME, XDG_STATE_HOME = '' }: Environment): string {
+  const home = HOME || (attempt(() => userInfo().homedir) ?? '');
+  // The XDG specification ignores a relative path.
+  const state = [XDG_STATE_HOME, join(home, '.local/state')].find((path) => isAbsolute(path));
+  if (state === undefined) throw new UsageError('--data-dir: is required, because this user has no home');
+  const name = encodeURIComponent(node || ownNodeName()).replace(/^\./, '%2E');
+  // A host without an agent may run beside the agent of its node.
+  const directory = join(state, 'rollcall', agent ? 'nodes' : 'readers', name);
+  const user = existsSync(directory) ? directoryUser(directory) : undefined;
+  if (user === undefined) return directory;
+  throw new StartError(
+    `the process ${user} runs this node already, in ${directory}; give another --node or --data-dir`,
+  );
+}
