@@ -4,7 +4,6 @@
 // Consul's: status 403, and texts that its client libraries look for.
 
 import type { IncomingMessage } from 'node:http';
-import { TLSSocket } from 'node:tls';
 import type { HostAcls } from '../../access/acl/host-acls.ts';
 import { isFromThisHost, tokenIn, tokenRights } from '../../access/acl/operations-sight.ts';
 import { type Need, Rights } from '../../access/acl/rights.ts';
@@ -121,7 +120,7 @@ export class ApiAccess {
     if (secret !== undefined && tokens.current?.scopeOf(secret) === 'write') return true;
     if (secret !== undefined && acls?.isOn && acls.isCredential(secret))
       return this.callerOf(client, '').access.has(need);
-    if (socket instanceof TLSSocket && socket.authorized) return true;
+    if ('authorized' in socket && socket.authorized === true) return true;
     const user = socket.remoteAddress === undefined ? peerUser(socket) : await socketUser(socket);
     return user !== undefined && (user === 0 || user === process.getuid?.());
   }

@@ -7,15 +7,16 @@ import { codeOf } from '../runtime/error-text.ts';
 /** No file has this name, so reading it fails as the value would have. */
 export const hiddenPath = '<not shown, as it may be the secret itself>';
 
+const secretCharsMin = 4;
 const usualName = /^[^\n]*\.(?:crt|env|json|jwt|key|pem|token|txt)$/;
 
 export function namesSecretFile(option: string): boolean {
   return /(?:^|-)(?:key|(?:join|jwt|key|password|secret|token)-file)$/.test(option);
 }
 
-/** The text if it is like a path: it has a usual ending, or its first part exists. Otherwise `hiddenPath`. */
+/** The text if it is too short for a secret, or like a path: it has a usual ending, or its first part exists. Otherwise `hiddenPath`. */
 export function secretPath(text: string): string {
-  if (text === '' || text === '-' || usualName.test(text)) return text;
+  if (text.length < secretCharsMin || usualName.test(text)) return text;
   const [first] = /^(?:[./]*\/)?[^/]*/.exec(text)!;
   try {
     lstatSync(first);
