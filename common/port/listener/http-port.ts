@@ -7,6 +7,7 @@ import type { Logger } from '../../log.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import type { ServerTls } from '../../tls/server-tls.ts';
 import { startsTls, TlsAcceptor } from '../../tls/tls-acceptor.ts';
+import { handToHttp } from './hand-to-http.ts';
 
 export interface HttpPort {
   /** The server that must listen. */
@@ -41,13 +42,13 @@ export function httpPort(http: HttpServer, { tls, alsoPlain = false, clock, log 
     };
     return { listener: http, close };
   }
-  const acceptor = new TlsAcceptor({ tls, clock, log, secured: (socket) => http.emit('connection', socket) });
+  const acceptor = new TlsAcceptor({ tls, clock, log, secured: (socket) => handToHttp(http, socket) });
   const sniffer = new Sniffer(clock, (socket, isTls) => {
     if (isTls) {
       acceptor.accept(socket);
       return;
     }
-    http.emit('connection', socket);
+    handToHttp(http, socket);
     socket.resume();
   });
   const listener = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: keepAliveMs }, (socket) => {

@@ -10,6 +10,7 @@ import type { Occupant } from '../../wire/occupant.ts';
 import { UnreadSockets } from '../../wire/unread-output.ts';
 import { lastResponse } from '../listener/farewell.ts';
 import { answerHalfOpen } from '../listener/half-open.ts';
+import { handToHttp } from '../listener/hand-to-http.ts';
 import { httpActivity } from '../listener/http-connections.ts';
 import { inTurns, type RequestListener } from './pipelined-requests.ts';
 
@@ -98,7 +99,7 @@ export class HttpSide {
     this.#connections.set(socket, connection);
     socket.on('close', () => this.#closed(socket));
     this.#unread.add(socket);
-    this.#server.emit('connection', socket);
+    handToHttp(this.#server, socket);
     return occupantOf(connection);
   }
 

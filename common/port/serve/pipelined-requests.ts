@@ -8,6 +8,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { Clock } from '../../runtime/clock.ts';
 import { SharedTurns } from '../../runtime/tasks/shared-turns.ts';
+import { resumeHttp } from '../listener/hand-to-http.ts';
 import { RequestQueue, startsPerTurnMin } from './request-queue.ts';
 
 /**
@@ -91,7 +92,7 @@ class Pipeline {
     });
     if (this.#isFull && this.#queue.length < pipelinedMax / 2) {
       this.#isFull = false;
-      this.#socket.resume();
+      resumeHttp(this.#socket);
     }
     this.#handle(request, response);
   }
