@@ -15,7 +15,7 @@ import { badArgs, failure } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
 import { type LoginFiles, loginFiles, profileText, readProfile } from '../profile.ts';
 import type { Session } from '../session.ts';
-import { removeFile, writeSecretFile } from '../settings/secret-files.ts';
+import { removeFile, reserveSecretFiles } from '../settings/secret-files.ts';
 import { defineVerb, noOptions, type Verb } from '../verb.ts';
 
 const login = defineVerb({
@@ -31,10 +31,10 @@ const login = defineVerb({
     const code = parseToken(args[0]!, { isLogin: true });
     if ('problem' in code) throw badArgs(`the code ${code.problem}`);
     const files = filesOf(session);
+    const { cacert, cert, key: keyFile, profile } = files;
     // The code is not used up for a login that cannot be saved.
-    await writeSecretFile(`${files.profile}.new`, '').then(
-      () => removeFile(`${files.profile}.new`),
-      (error: unknown) => Promise.reject(failure(`${messageOf(error)}; XDG_CONFIG_HOME can name another directory`)),
+    const reserved = await reserveSecretFiles([cacert, cert, keyFile, profile]).catch((error: unknown) =>
+      Promise.reject(failure(`${messageOf(error)}; XDG_CONFIG_HOME can name another directory`)),
     );
     const own = given.has('endpoints')
       ? session.global.endpoints.map((it) => it.replace(/^https:\/\/|\/$/g, ''))
@@ -42,19 +42,19 @@ const login = defineVerb({
     const key = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey;
     const question = { endpoints: own ?? code.endpoints, trust: code, key, path: joinPaths.login };
     const answer = await ask(session, { ...question, body: { secret: code.secret }, answer: loginAnswerSchema }).catch(
-      (error: unknown) => Promise.reject(failure(`cannot log in: ${messageOf(error)}`)),
-    );
-    await endLogin(session, files).catch((error: unknown) =>
-      session.out.complain(`Warning: your last login lasts until its session ends: ${messageOf(error)}`),
+      (error: unknown) => reserved.discard().then(() => Promise.reject(failure(`cannot log in: ${messageOf(error)}`))),
     );
     const endpoints = (own ?? answer.endpoints).map(endpointUrl);
-    const { cacert, cert, key: keyFile } = files;
-    await writeSecretFile(cacert, answer.trusted);
-    await writeSecretFile(cert, answer.certificate);
-    await writeSecretFile(keyFile, String(key.export({ type: 'pkcs8', format: 'pem' })));
-    await writeSecretFile(
-      files.profile,
-      profileText(Object.entries({ endpoints: endpoints.join(), cacert, cert, key: keyFile })),
+    const endLast = loginEnd(session, files);
+    const texts = {
+      [cacert]: answer.trusted,
+      [cert]: answer.certificate,
+      [keyFile]: String(key.export({ type: 'pkcs8', format: 'pem' })),
+      [profile]: profileText(Object.entries({ endpoints: endpoints.join(), cacert, cert, key: keyFile })),
+    };
+    await reserved.replace(texts).finally(reserved.discard);
+    await endLast().catch((error: unknown) =>
+      session.out.complain(`Warning: your last login lasts until its session ends: ${messageOf(error)}`),
     );
     const { expiresMs: expires, name } = answer;
     const roles = answer.roles.map((role) => namedRole(role) ?? role);
@@ -74,7 +74,7 @@ const logout = defineVerb({
   async run({ args, session }) {
     if (args.length > 0) throw badArgs('logout takes no arguments');
     const files = filesOf(session);
-    const problem = await endLogin(session, files).then(() => undefined, messageOf);
+    const problem = await loginEnd(session, files)().then(() => undefined, messageOf);
     const [loggedOut] = await Promise.all([files.profile, files.key, files.cert, files.cacert].map(removeFile));
     if (problem !== undefined)
       throw failure(
@@ -93,13 +93,18 @@ function filesOf({ env }: Session): LoginFiles {
   return files;
 }
 
-/** Resolves also if there is none. */
-async function endLogin(session: Session, files: LoginFiles): Promise<void> {
-  const urls = readProfile(files.profile, session.readFile)?.get('endpoints') as readonly string[] | undefined;
-  if (urls === undefined) return;
-  const key: KeyObject = createPrivateKey(session.readFile(files.key));
-  const question = { endpoints: endpointsOf(urls), trust: session.readFile(files.cacert), key, path: joinPaths.logout };
-  await ask(session, { ...question, body: {}, answer: v.object({}) });
+/** Reads the saved login now. The result ends it, and resolves also if there is none. */
+function loginEnd(session: Session, files: LoginFiles): () => Promise<unknown> {
+  try {
+    const urls = readProfile(files.profile, session.readFile)?.get('endpoints') as readonly string[] | undefined;
+    if (urls === undefined) return async () => {};
+    const key: KeyObject = createPrivateKey(session.readFile(files.key));
+    const trust = session.readFile(files.cacert);
+    const question = { endpoints: endpointsOf(urls), trust, key, path: joinPaths.logout };
+    return () => ask(session, { ...question, body: {}, answer: v.object({}) });
+  } catch (error) {
+    return () => Promise.reject(error);
+  }
 }
 
 function ask<Answer>({ clock, exchange, random }: Session, question: Question<Answer>): Promise<Answer> {

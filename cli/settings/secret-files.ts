@@ -1,6 +1,7 @@
 // Adapter: the files that keep passwords and tokens.
 
-import { appendFile, stat, truncate, unlink } from 'node:fs/promises';
+import { randomBytes } from 'node:crypto';
+import { appendFile, open, rename, stat, truncate, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { readUserBytesLater, readUserTextLater } from '../../common/files/user-file.ts';
 import { encodedLike } from '../../common/files/user-text.ts';
@@ -22,10 +23,43 @@ export async function othersCanRead(path: string): Promise<boolean> {
 }
 
 /** Creates the file with mode 0600, and its directory with 0700. */
-export async function writeSecretFile(path: string, text: string): Promise<void> {
+export async function writeSecretFile(path: string, text: string | Uint8Array): Promise<void> {
   await makeDirectory(dirname(path))
     .then(() => replaceFile(path, text))
     .catch(failed);
+}
+
+/** More than a certificate with its chain needs. */
+const reservedBytes = 16_384;
+
+export interface ReservedFiles {
+  /** `texts`: by path. Replaces no file unless all could be written. */
+  replace(texts: Readonly<Record<string, string>>): Promise<void>;
+  /** Gives the space back, if `replace` has not used it. */
+  discard(): Promise<void>;
+}
+
+/** Takes the disk space for new contents of these files, which cannot be obtained a second time. */
+export async function reserveSecretFiles(paths: readonly string[]): Promise<ReservedFiles> {
+  const draft = (path: string): string => `${path}.new`;
+  const discard = async (): Promise<void> => void (await Promise.allSettled(paths.map((path) => unlink(draft(path)))));
+  try {
+    // A file system may compress other contents.
+    for (const path of paths) await writeSecretFile(draft(path), randomBytes(reservedBytes));
+  } catch (error) {
+    await discard();
+    throw error;
+  }
+  const replace = async (texts: Readonly<Record<string, string>>): Promise<void> => {
+    for (const path of paths) {
+      await using file = await open(draft(path), 'r+');
+      await file.writeFile(texts[path]!);
+      await file.truncate(Buffer.byteLength(texts[path]!));
+      await file.sync();
+    }
+    for (const path of paths) await rename(draft(path), path);
+  };
+  return { replace: (texts) => replace(texts).catch(failed), discard };
 }
 
 /**

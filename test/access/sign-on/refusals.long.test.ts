@@ -1,15 +1,15 @@
 // The rules of access/sign-on/DESIGN.md on two core nodes, with a provider that says whatever a test wants, and checks nothing.
 
-import { cpSync, existsSync, readFileSync, statSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import test from 'ava';
 import { exportJWK, generateKeyPair, SignJWT, UnsecuredJWT } from 'jose';
 import { sessionHeader } from '../../../dashboard/messages.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePorts } from '../../harness/free-ports.ts';
 import { foundCluster, type Machine } from '../../harness/joined-cluster.ts';
-import { temporaryDirectory } from '../../harness/rollcall.ts';
+import { execute, rollcallBin, temporaryDirectory } from '../../harness/rollcall.ts';
 import { peopleOf } from '../people.ts';
 import { client, laptop, pageOf, setProvider } from './people.ts';
 
@@ -191,6 +191,25 @@ test.serial('a login ends with its role, its group, its provider, its password o
     (await terminal.run(`login ${(await core.token()).slice('--join='.length)}`)).stderr,
     /is not one that the dashboard shows/,
   );
+});
+
+test.serial('a login that cannot be saved keeps its code and the login before it', async (t) => {
+  const { core, logIn } = await signOnSite(t, 1);
+  const link = (await core.run('dashboard', 'link', '--write')).trim().split('/').at(-1);
+  const { session } = await post(core, 'session', { link });
+  const terminal = await logIn(session);
+  const files = readdirSync(terminal.directory);
+  const { command } = await post(core, 'session/code', {}, session);
+  // As on a full disk, files can be created, but not written.
+  const limited = ['-c', 'ulimit -f 0; exec "$@"', 'sh', process.execPath, rollcallBin, ...command.split(' ').slice(1)];
+  const { code, stderr } = await execute('sh', limited, { env: { XDG_CONFIG_HOME: dirname(terminal.directory) } });
+  t.is(code, 1);
+  t.regex(stderr, /EFBIG/);
+  t.deepEqual(readdirSync(terminal.directory), files);
+  await terminal.must('service list');
+  await terminal.must(command);
+  await terminal.must('service list');
+  t.deepEqual(readdirSync(terminal.directory), files);
 });
 
 test.serial('a login ends when its session expires, and the audit log has the subject of a person', async (t) => {
