@@ -2,6 +2,7 @@
 
 import type { ShownEntry } from '../../registry/kv/api-entries.ts';
 import { keyBytes } from '../../registry/records/kv/kv-records.ts';
+import { printableBytes } from '../format/byte-text.ts';
 import { jsonString } from '../format/go-json.ts';
 import type { Session } from '../session.ts';
 import { keyText } from './key-store.ts';
@@ -10,6 +11,11 @@ import { keyText } from './key-store.ts';
 export function printKv(session: Session, { json, text }: Record<'json' | 'text', () => string>): void {
   const bytes = session.printer.format === 'json' ? Buffer.from(`${json()}\n`) : keyBytes(text());
   session.out.write(session.out.terminals?.stdout ? bytes.toString() : bytes);
+}
+
+/** A key within a line, in latin1. On a terminal, a line break in it would look like the start of another key. */
+export function shownKey({ out }: Session, key: string): string {
+  return out.terminals?.stdout ? printableBytes(keyBytes(key)).toString('latin1') : key;
 }
 
 /** Written by hand, because flags have 64 bits. */

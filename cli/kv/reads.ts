@@ -11,7 +11,7 @@ import { defineVerb, flag, noOptions, textFlag, type Verb } from '../verb.ts';
 import { exportText, parseExport } from './export-file.ts';
 import { keyText, readEntries, readPrefix } from './key-store.ts';
 import { keyOf } from './kv-arguments.ts';
-import { entryDetails, entryJson, printKv } from './kv-output.ts';
+import { entryDetails, entryJson, printKv, shownKey } from './kv-output.ts';
 
 const separator = textFlag('/', 'TEXT', 'a listed name ends at the first of these after the prefix');
 
@@ -35,7 +35,8 @@ export const kvGet: Verb = defineVerb({
     if (entries.length === 0 && !recurse) throw failure(`no key exists at: ${keyText(key)}`);
     const textOf = (entry: ShownEntry): string => {
       const value = entry.value.toString(base64 ? 'base64' : 'latin1');
-      return detailed ? entryDetails(entry, value) : `${recurse ? `${entry.key}:` : ''}${value}\n`;
+      const key = shownKey(session, entry.key);
+      return detailed ? entryDetails({ ...entry, key }, value) : `${recurse ? `${key}:` : ''}${value}\n`;
     };
     printKv(session, {
       json: () => (recurse ? `[${entries.map(entryJson).join()}]` : entryJson(entries[0]!)),
@@ -62,7 +63,7 @@ async function listKeys(session: Session, prefix: string, separator: string): Pr
   const names = [...new Set((await readPrefix(session, prefix, { keysOnly: true })).map(cut))];
   printKv(session, {
     json: () => JSON.stringify(names.map(keyText)),
-    text: () => names.map((it) => `${it}\n`).join(''),
+    text: () => names.map((it) => `${shownKey(session, it)}\n`).join(''),
   });
   return 0;
 }

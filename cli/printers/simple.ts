@@ -16,7 +16,7 @@ export function createSimplePrinter({ hex, out }: PrinterOptions): Printer {
   const octets = (bytes: Buffer): void =>
     hex ? line(bytes.toString('hex').replace(/../g, '\\x$&')) : out.write(Buffer.concat([bytes, newline]));
   const keyValue = (kv: KeyValue, valueOnly = false): void => {
-    if (!valueOnly) octets(kv.key);
+    if (!valueOnly) octets(out.terminals?.stdout && !hex ? printableBytes(kv.key) : kv.key);
     octets(kv.value);
   };
   const joined = ({ rows }: Table): void => {

@@ -11,9 +11,7 @@ export const delOptions = {
   prefix: flag('all keys that begin with KEY'),
   'prev-kv': flag('print the deleted keys and values'),
   'from-key': flag('all keys from KEY on, in byte order'),
-  // Without this flag, etcdctl 3.6 waits two seconds before it deletes [KEY, RANGE_END); here there
-  // is no delay.
-  range: flag('confirms that a range is intended (for scripts that also run newer versions of etcdctl)'),
+  range: flag('all keys from KEY up to RANGE_END'),
 } as const;
 
 /** Also parses the `del` lines of a txn. */
@@ -21,13 +19,20 @@ export function delRequest(args: readonly string[], values: OptionValues<typeof 
   if (args.length === 0 || args.length > 2) {
     throw badArgs('del command needs one argument as key and an optional argument as range_end');
   }
-  return DeleteRangeRequest.create({ ...keyRange(args, values), prevKv: values.prevKv });
+  const range = keyRange(args, values);
+  // `del a b` reads like the deletion of two keys.
+  if (args[1] && !values.range) {
+    throw badArgs(
+      'del with two keys deletes every key between them: add --range for that, or delete each key by itself',
+    );
+  }
+  return DeleteRangeRequest.create({ ...range, prevKv: values.prevKv });
 }
 
 export const del = defineVerb({
   name: 'del',
   usage: '[flags] KEY [RANGE_END]',
-  summary: 'deletes a key or the keys from KEY up to RANGE_END',
+  summary: 'deletes a key, or with --range the keys from KEY up to RANGE_END',
   options: delOptions,
   async run({ args, values, session }) {
     const request = delRequest(args, values);

@@ -64,7 +64,7 @@ withEtcd('keys are put, got and deleted with etcdctl’s output in every format'
     ...['put a --ignore-value', 'put a x --ignore-lease', 'get a -w json'].map(line),
     { argv: ['put', 'a'], stdin: '' },
     ...['del nothing', 'del b', 'del a --prev-kv', 'del --prefix s --prev-kv -w json', 'del', 'del a b c'].map(line),
-    ...['del a --prefix --from-key', 'del a b --prefix', 'put k 1', 'put l 2', 'del k l -w json'].map(line),
+    ...['del a --prefix --from-key', 'del a b --prefix', 'put k 1', 'put l 2', 'del k --prefix -w json'].map(line),
     ...['put k 1', 'del --from-key k --prev-kv -w fields', 'del x -w table'].map(line),
     { argv: ['del', '', '--prefix'] },
   ]);

@@ -3,13 +3,14 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
+import { runVerb } from '../../../cli/main.ts';
 import { peopleOf } from '../../access/people.ts';
 import { foundCluster, hostNode } from '../../harness/joined-cluster.ts';
 import { send, startRealConsul } from '../../harness/real-consul.ts';
 import { execute, temporaryDirectory } from '../../harness/rollcall.ts';
 import { missingTools, testUnless } from '../../harness/tools.ts';
 import { startCoreNode } from '../core-node.ts';
-import { runToEnd } from '../verb-run.ts';
+import { recordedEnvironment, runToEnd } from '../verb-run.ts';
 
 const allBytes = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
 const kvAt =
@@ -103,6 +104,35 @@ test('values survive, conditions hold, and bad input changes nothing', async (t)
   t.is((await kv('put', '--cas', `--modify-index=${modifyIndex}`, 'a/bytes', `x`)).exitCode, 0);
   await kv('delete', '--all');
   t.is((await kv('list', '--recurse', '-w', 'json')).stdout, '[]\n');
+});
+
+test('on a terminal, each key is one line of a list', async (t) => {
+  const endpoint = await startCoreNode(t);
+  await kvAt(endpoint)('put', 'one\ntwo', 'x');
+  for (const line of [
+    'kv list',
+    'kv get --keys',
+    'kv get --recurse',
+    'kv get --recurse --detailed',
+    'get --prefix /rollcall-kv/data/',
+  ]) {
+    const argv = [`--endpoints=${endpoint}`, ...line.split(' ')];
+    const { environment, written } = recordedEnvironment();
+    await runVerb(argv, { ...environment, out: { ...environment.out, terminals: { stdout: true, stderr: true } } });
+    t.true(written().includes('one\\ntwo'), line);
+    t.true((await runToEnd(argv)).stdout.includes('one\ntwo'), line);
+  }
+});
+
+test('del with two keys deletes nothing without --range, also in a transaction', async (t) => {
+  const endpoint = await startCoreNode(t);
+  const run = (line: string, stdin = '') => runToEnd([`--endpoints=${endpoint}`, ...line.split(' ')], { stdin });
+  for (const key of 'abc') await run(`put ${key} 1`);
+  for (const { exitCode, stderr } of [await run('del a c'), await run('txn', '\ndel a c\n\n\n')]) {
+    t.not(exitCode, 0);
+    t.regex(stderr, /add --range/);
+  }
+  t.is((await run('del --range a c')).stdout, '2\n');
 });
 
 test('an editor works below its prefix, and changes keep locks and earlier values', async (t) => {
