@@ -44,8 +44,20 @@ export function tokenRights(acls: HostAcls, client: Client): Rights | undefined 
 }
 
 /** A closed connection no longer has a remote address, and then nobody knows who it was. */
-export function isFromThisHost({ socket }: Client): boolean {
-  return isLoopback(socket.remoteAddress ?? '');
+export function isFromThisHost(client: Client): boolean {
+  return isLoopback(client.socket.remoteAddress ?? '') && !isForwarded(client);
+}
+
+/**
+ * Whether a reverse proxy says that its client is on another machine (RFC 7239, and the usual headers). Every address
+ * counts, because that client may have sent a header of its own.
+ */
+export function isForwarded({ headers }: Pick<Client, 'headers'>): boolean {
+  const standard = [...String(headers.forwarded ?? '').matchAll(/(?:^|[;,])\s*for=([^;,]*)/gi)].map(([, it]) => it!);
+  const usual = [headers['x-forwarded-for'], headers['x-real-ip']].flatMap((it) => (it ? String(it).split(',') : []));
+  const withoutPort = (place: string): string =>
+    /^\[(.*)\](?::\d+)?$|^([\d.]+):\d+$/.exec(place)?.slice(1).join('') ?? place;
+  return [...standard, ...usual].some((place) => !isLoopback(withoutPort(place.replaceAll('"', '').trim())));
 }
 
 /** In Consul's order. An empty header counts as none. */

@@ -4,9 +4,11 @@
 // Consul's: status 403, and texts that its client libraries look for.
 
 import type { IncomingMessage } from 'node:http';
+import type { TLSSocket } from 'node:tls';
 import type { HostAcls } from '../../access/acl/host-acls.ts';
-import { isFromThisHost, tokenIn, tokenRights } from '../../access/acl/operations-sight.ts';
+import { isForwarded, tokenIn, tokenRights } from '../../access/acl/operations-sight.ts';
 import { Rights } from '../../access/acl/rights.ts';
+import { isLoopback } from '../../common/config/host-port.ts';
 import { hiddenSecret } from '../../common/consul/consul-api.ts';
 import type { AccessScope } from '../../common/port/serve/access-tokens.ts';
 import type { TokenSource } from '../../common/port/serve/token-source.ts';
@@ -33,7 +35,7 @@ export interface ApiAccessOptions {
   readonly isOpenPort: boolean;
 }
 
-export type ApiClient = Pick<IncomingMessage, 'headers' | 'socket'>;
+export type ApiClient = Pick<IncomingMessage, 'headers' | 'socket' | 'url'>;
 
 export class ApiAccess {
   readonly #options: ApiAccessOptions;
@@ -113,10 +115,13 @@ export class ApiAccess {
   #ownRefusal(right: AccessScope, client: ApiClient): string | undefined {
     const tokens = this.#options.tokens.current;
     if (tokens === undefined) {
-      if (!this.#options.isOpenPort || this.#ofClosedPorts.has(client.socket) || isFromThisHost(client))
-        return undefined;
+      const isNear =
+        !this.#options.isOpenPort ||
+        this.#ofClosedPorts.has(client.socket) ||
+        isLoopback(client.socket.remoteAddress ?? '');
+      if (isNear && !isRelayed(client)) return undefined;
       return (
-        'Permission denied: this agent has no tokens, so it answers only over loopback or a Unix socket; ' +
+        'Permission denied: this agent has no tokens, so it answers only over loopback or a Unix socket, and not through a reverse proxy; ' +
         'create one on its host with "rollcall token create FILE" and start the agent with --http-token-file FILE'
       );
     }
@@ -128,6 +133,13 @@ export class ApiAccess {
     if (scope === undefined) return 'ACL not found: this agent does not know the token';
     return right === 'read' || scope === 'write' ? undefined : 'Permission denied: this token may only read';
   }
+}
+
+/** Whether a reverse proxy without a certificate has passed the request on from another machine. */
+function isRelayed(client: ApiClient): boolean {
+  // Consul's clients name the address for `?near=_ip` in X-Forwarded-For.
+  const asksForNearest = /^\/v1\/query\/[^/?]+\/execute\?(.*&)?near=_ip(&|$)/.test(client.url ?? '');
+  return isForwarded(client) && !asksForNearest && !(client.socket as Partial<TLSSocket>).authorized;
 }
 
 export { tokenIn };

@@ -3,11 +3,11 @@
 
 import type { IncomingMessage } from 'node:http';
 import { type Access, accessOf, fullAccess, type Lack } from '../../access/acl/access.ts';
+import { isFromThisHost } from '../../access/acl/operations-sight.ts';
 import { wholeCatalog } from '../../access/acl/rights.ts';
 import { namedRole } from '../../access/etcd-roles/people-roles.ts';
 import { callToken } from '../../common/client/auth/call-token.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { isLoopback } from '../../common/config/host-port.ts';
 import { GatewayCall } from '../../common/port/gateway/gateway-call.ts';
 import type { Guard, Guards } from '../../common/port/routes/routes.ts';
 import { addressOf } from '../../common/wire/api/caller-path.ts';
@@ -86,7 +86,7 @@ function callerFor(node: CoreNode, { audit, person, request }: Visit): PageCalle
     return node.hasUsers || ofLink ? accessOf({ mode: 'enforce', rules: now && rulesOf(now), report }) : fullAccess;
   };
   // The API itself is open without authentication; the dashboard need not be.
-  const mayWrite = ranges() ? changesAnything(ranges()!) : isLoopback(address ?? '');
+  const mayWrite = ranges() ? changesAnything(ranges()!) : isFromThisHost(request);
   return {
     service: withOwnCalls(node.service, { certificateName, peer, person: person && { name, ...origin } }),
     call: () => outgoingCall(),

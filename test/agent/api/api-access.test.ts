@@ -28,6 +28,30 @@ test('without tokens, only programs on the same host may use the API', (t) => {
   t.is(ask(local, { from: undefined }), undefined, 'a Unix socket, or a client that has already gone');
 });
 
+test('a client of a reverse proxy on this host is not local', (t) => {
+  const forwarded = (place: string) => [
+    { 'x-forwarded-for': place },
+    { 'x-forwarded-for': `127.0.0.1, ${place}` },
+    { 'x-real-ip': place },
+    { forwarded: `for=127.0.0.1, proto=https;For="${place}"` },
+  ];
+  for (const isOpenPort of [true, false]) {
+    const access = new ApiAccess({ tokens: { current: undefined }, isOpenPort });
+    for (const headers of ['10.0.0.7', '[2001:db8::7]:4711', 'unknown'].flatMap(forwarded))
+      t.regex(ask(access, { from: '127.0.0.1', headers }) ?? '', /^Permission denied: .*reverse proxy/);
+    for (const headers of ['127.0.0.1', '127.0.0.1:4711', '::1', '[::1]:4711'].flatMap(forwarded))
+      t.is(ask(access, { from: '127.0.0.1', headers }), undefined);
+  }
+  const access = new ApiAccess({ tokens: { current: undefined }, isOpenPort: false });
+  const refusal = (url: string, socket = {}) =>
+    access.refusal('read', { url, socket, headers: forwarded('10.0.0.7')[0] } as IncomingMessage);
+  t.is(refusal('/v1/query/web/execute?near=_ip'), undefined, 'the header is an argument here');
+  t.truthy(refusal('/v1/kv/secret?near=_ip'));
+  t.is(refusal('/v1/kv/secret', { authorized: true }), undefined, 'the proxy has a certificate');
+  const headers = { ...forwarded('10.0.0.7')[0], 'x-consul-token': writer };
+  t.is(ask(new ApiAccess({ tokens, isOpenPort: false }), { from: '127.0.0.1', headers }), undefined);
+});
+
 test('with tokens, every request needs one, from this host as well', (t) => {
   const access = new ApiAccess({ tokens, isOpenPort: false });
   const from = '127.0.0.1';
