@@ -7,17 +7,15 @@
 import { constants } from 'node:os';
 import { addressDecided } from '../common/client/host-address.ts';
 import type { OptionValues } from '../common/config/option.ts';
-import { type Mark, signalMarked } from '../common/host/marked-processes.ts';
 import { systemAddresses } from '../common/host/system-lookup.ts';
+import { Job, JobStartError } from '../common/job/job.ts';
+import { hasFromTerminal, onProcessSignals } from '../common/job/job-signals.ts';
 import type { Timer } from '../common/runtime/clock.ts';
 import { randomMark } from '../common/runtime/random.ts';
 import { type RoleEnvironment, UsageError } from '../common/runtime/role.ts';
 import { realProbes } from './checks/create-probe.ts';
 import { probeLookup } from './checks/probe-lookup.ts';
-import { type Child, ChildStartError, startChild } from './exec/child.ts';
-import { endLeftovers } from './exec/end-leftovers.ts';
 import { anyPortRange, type ListeningSocket, listeningSockets } from './exec/listening-sockets.ts';
-import { onProcessSignals } from './exec/process-signals.ts';
 import { type RunFlags, runDefinition, unportedId } from './exec/run-definition.ts';
 import { findServiceName } from './exec/service-name.ts';
 import { waitForDaemon } from './exec/wait-for-daemon.ts';
@@ -32,6 +30,8 @@ import { readKeyVariables } from './run-variables.ts';
  * cluster.
  */
 const addressPatienceMs = 250;
+/** How long the processes that the command leaves may take to end. Kubernetes gives a pod as much. */
+const leftoverPatienceMs = 30_000;
 
 export interface RunRequest {
   readonly values: OptionValues<typeof options>;
@@ -44,7 +44,8 @@ export interface RunRequest {
 }
 
 /**
- * Resolves with the exit code of the command. Rejects with a UsageError or StartError before anything is started.
+ * Resolves with the exit code of the command. Rejects with a UsageError or StartError before anything is started,
+ * and with a UsageError after it has stopped a command whose port is unclear.
  */
 export async function run(request: RunRequest): Promise<number> {
   const { values, isHostCluster = false, surroundings, command, environment } = request;
@@ -58,6 +59,7 @@ export async function run(request: RunRequest): Promise<number> {
   if (flags.port === undefined && process.platform !== 'linux') {
     throw new UsageError('--port: is required on this system, because only Linux shows where a process listens');
   }
+  // The id of the instance would not do, because two wrappers may have got the same one.
   const mark = { name: 'ROLLCALL_RUN', value: randomMark(random) + randomMark(random) };
   const idMark = randomMark(random);
   // Any port shows the mistakes in the other flags before the process starts.
@@ -75,9 +77,9 @@ export async function run(request: RunRequest): Promise<number> {
     target.close().then(() => Promise.reject(error)),
   );
   const signals: SignalRelay = { pending: [], deliver: undefined };
-  const forgetSignals = onProcessSignals((signal, alreadyDelivered) => {
+  const forgetSignals = onProcessSignals((signal) => {
     if (signals.deliver === undefined) signals.pending.push(signal);
-    else signals.deliver(signal, alreadyDelivered);
+    else signals.deliver(signal);
   });
   try {
     if (target.seeksAddress) await addressDecided(hostAddress, clock, addressPatienceMs);
@@ -86,21 +88,16 @@ export async function run(request: RunRequest): Promise<number> {
       await target.announce(runDefinition({ ...flags, id, port: flags.port }, defaults), () => stop() === undefined);
       if (stop() !== undefined) return 128 + constants.signals[stop()!];
     }
-    const child = await startChild(command, {
-      ...process.env,
-      ...ofKeys,
-      ...childEnvironment({ ...flags, id }, hostAddress.current),
-      [mark.name]: mark.value,
-    });
-    log.debug('started', { command: command.join(' '), pid: child.pid });
-    return await superviseChild(
-      { child, target, flags: { ...flags, id }, reachFlags, defaults, mark, environment },
-      signals,
-    );
+    const env = { ...process.env, ...ofKeys, ...childEnvironment({ ...flags, id }, hostAddress.current) };
+    const job = await Job.start({ command, env, mark }, clock);
+    log.debug('started', { command: command.join(' '), pid: job.pid });
+    return await serve({ job, target, flags: { ...flags, id }, reachFlags, defaults, environment }, signals);
   } catch (error) {
-    if (!(error instanceof ChildStartError)) throw error;
-    log.error(error.message);
-    return error.exitCode;
+    if (!(error instanceof JobStartError)) throw error;
+    const reason = { ENOENT: 'not found', EACCES: 'not executable' }[error.code] ?? error.message;
+    log.error(`cannot start ${JSON.stringify(command[0])}: ${reason}`);
+    // As in POSIX shells.
+    return error.code === 'ENOENT' ? 127 : 126;
   } finally {
     forgetSignals();
     await target.close();
@@ -118,31 +115,27 @@ function serviceOf(given: string, { log }: RoleEnvironment): string {
 interface SignalRelay {
   /** Signals received while the process was starting. */
   readonly pending: NodeJS.Signals[];
-  deliver: ((signal: NodeJS.Signals, alreadyDelivered: boolean) => void) | undefined;
+  deliver: ((signal: NodeJS.Signals) => void) | undefined;
 }
 
 interface Supervised {
-  readonly child: Child;
+  readonly job: Job;
   readonly target: RunTarget;
   /** With the id that the process knows. */
   readonly flags: OptionValues<typeof options>;
   /** See `AnnouncementsOptions.flags`. */
   readonly reachFlags: string | undefined;
   readonly defaults: { readonly node: string; readonly mark: string };
-  /**
-   * Marks the processes of the command: their ports are the service's, and they end with the
-   * command. The id of the instance would not do, because two wrappers may have got the same one.
-   */
-  readonly mark: Mark;
   readonly environment: RoleEnvironment;
 }
 
 /** Runs from the start of the process to its end. */
-async function superviseChild(supervised: Supervised, signals: SignalRelay): Promise<number> {
-  const { child, defaults, environment, flags, mark, reachFlags, target } = supervised;
+async function serve(supervised: Supervised, signals: SignalRelay): Promise<number> {
+  const { job, defaults, environment, flags, reachFlags, target } = supervised;
   const { clock, log } = environment;
   const wanted = Number(process.env.PORT);
-  const sockets = (): readonly ListeningSocket[] => listeningSockets(child.pid, mark);
+  const sockets = (): readonly ListeningSocket[] => listeningSockets(job.processes());
+  let refusal: string | undefined;
   const service = new WrappedService({
     probeFor: realProbes(probeLookup(environment.clock, systemAddresses)),
     publish: target.publish,
@@ -157,57 +150,69 @@ async function superviseChild(supervised: Supervised, signals: SignalRelay): Pro
     sockets,
     wantedPort: Number.isInteger(wanted) && wanted > 0 ? wanted : undefined,
     anyPortRange: anyPortRange(),
+    onSeveralPorts: (ports) => {
+      refusal = `--port: is required, because the command listens on several ports: ${ports.join(', ')}`;
+      log.error(`${refusal}; stopping it`);
+      stop('SIGTERM', { isDelivered: false, timeoutMs: flags.stopTimeout ?? leftoverPatienceMs });
+    },
   });
   let isDraining = false;
   let stopSignal: NodeJS.Signals | undefined;
-  let hasExited = false;
   let isOver = false;
   let kill: Timer | undefined;
-  const exited = child.exited.then(async (exitCode) => {
-    hasExited = true;
-    if (exitCode !== 0) return exitCode;
+  const exited = job.exited.then(async ({ code, signal }) => {
+    if (code !== 0) return code ?? 128 + constants.signals[signal!];
     await waitForDaemon({
       clock,
-      isRunning: () => signalMarked(mark, 0) > 0,
+      isRunning: () => job.processes().length > 0,
       sockets,
       port: () => service.port,
       wasPassing: () => service.wasPassing,
       isStopping: () => stopSignal !== undefined,
     });
-    return exitCode;
+    return code;
   });
-  const send = (signal: NodeJS.Signals): void => {
-    if (hasExited) signalMarked(mark, signal);
-    else child.signal(signal);
-  };
-  signals.deliver = (signal, alreadyDelivered) => {
-    // A second request to stop is forwarded at once.
-    if (!isEnding(signal) || isDraining) {
-      if (!alreadyDelivered) send(signal);
-      return;
-    }
+  function stop(signal: NodeJS.Signals, { isDelivered, timeoutMs }: Stop): void {
     isDraining = true;
-    log.info('draining before the process stops', { signal });
     void service.drain(flags.drain, exited).then(() => {
-      if (flags.stopTimeout !== undefined && !isOver) {
-        kill = clock.after(flags.stopTimeout, () => {
+      if (isOver) return;
+      if (timeoutMs !== undefined) {
+        kill = clock.after(timeoutMs, () => {
           log.warn('the process did not end within --stop-timeout: killing it');
-          child.signal('SIGKILL');
-          signalMarked(mark, 'SIGKILL');
+          void job.stop(() => true);
         });
       }
-      if (alreadyDelivered) return;
       stopSignal = signal;
-      send(signal);
+      if (!isDelivered) job.signal(signal);
     });
+  }
+  const deliver = (signal: NodeJS.Signals, isDelivered: boolean): void => {
+    // A second request to stop is forwarded at once.
+    if (isEnding(signal) && !isDraining) {
+      log.info('draining before the process stops', { signal });
+      stop(signal, { isDelivered, timeoutMs: flags.stopTimeout });
+    } else if (!isDelivered) job.signal(signal);
   };
-  for (const signal of signals.pending.splice(0)) signals.deliver(signal, false);
+  signals.deliver = (signal) => deliver(signal, hasFromTerminal(job.pid, signal));
+  for (const signal of signals.pending.splice(0)) deliver(signal, false);
   const exitCode = await exited;
-  if (stopSignal !== undefined) await endLeftovers({ clock, mark, signal: stopSignal, patienceMs: flags.stopTimeout });
   isOver = true;
+  const closed = service.close({ hasFailed: exitCode !== 0 && !isDraining });
+  if (await job.hasLeftovers()) {
+    const killMs = clock.monotonicMs() + (flags.stopTimeout ?? leftoverPatienceMs);
+    if (!isDraining) log.warn('the command has left processes running: stopping them');
+    await job.stop(() => clock.monotonicMs() >= killMs);
+  }
   kill?.cancel();
-  await service.close({ hasFailed: exitCode !== 0 && !isDraining });
+  await closed;
+  if (refusal !== undefined) throw new UsageError(refusal);
   return exitCode;
+}
+
+interface Stop {
+  /** The terminal has sent the signal to the command. */
+  readonly isDelivered: boolean;
+  readonly timeoutMs: number | undefined;
 }
 
 function isEnding(signal: NodeJS.Signals): boolean {

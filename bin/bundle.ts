@@ -13,12 +13,13 @@ const compiled = join(import.meta.dirname, '..');
 const program = join(compiled, 'program');
 /** The folder of the dashboard's page, next to the program. */
 const page = 'ui';
-/** Threads are started by file name, next to the module that starts them. */
+/** Threads and the watchdog of a job are started by file name, next to the module that starts them. */
 const threads = [
   'server/storage/wal/log-worker.js',
   'server/auth/password-worker.js',
   'server/join/keeper-worker.js',
   'dns/threads/answering-thread.js',
+  'common/job/job-watchdog.js',
 ];
 
 /** Loaded by file name too, with `require`, when they are needed. */

@@ -4,9 +4,8 @@
 // library. And process 1 ignores signals that it does not handle. None of this runs if there is an
 // init process (docker run --init).
 
-import { readdirSync, readFileSync } from 'node:fs';
 import { constants } from 'node:os';
-import { attempt } from '../common/runtime/attempt.ts';
+import { processTable } from '../common/host/process-table.ts';
 
 /** Delay between SIGCHLD and reading the process table, and between two readings. */
 const lookAfterMs = 200;
@@ -62,18 +61,9 @@ async function reapOrphans(complain: (line: string) => void): Promise<void> {
   lookSoon();
 }
 
-/**
- * Zombie children as lines of the process table, `PID (NAME) STATE PARENT …`, which also
- * distinguish two processes that had the same PID.
- */
+/** Zombie children as `PID:START`, which also distinguishes two processes that had the same PID. */
 function zombieChildren(): string[] {
-  return readdirSync('/proc')
-    .filter((name) => /^\d+$/.test(name))
-    .map(statusLine)
-    .filter((line) => line.slice(line.lastIndexOf(')')).startsWith(') Z 1 '));
-}
-
-/** Empty if the process no longer exists. */
-function statusLine(pid: string): string {
-  return attempt(() => readFileSync(`/proc/${pid}/stat`, 'latin1')) ?? '';
+  return processTable()
+    .filter(({ isZombie, parent }) => isZombie && parent === 1)
+    .map(({ pid, start }) => `${pid}:${start}`);
 }

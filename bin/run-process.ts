@@ -2,7 +2,6 @@
 // errors, the return of free memory, the text of a failure, and the exit.
 // main.ts and privileged.ts say which command runs.
 
-import { join } from 'node:path';
 import { withoutJoinTokens } from '../access/trust/join-token.ts';
 import { givenValues, withoutLines, withoutValues } from '../common/config/rejected-values.ts';
 import { silentLogger } from '../common/log.ts';
@@ -14,7 +13,7 @@ import { UsageError } from '../common/runtime/role.ts';
 import { systemRandom } from '../common/runtime/system-random.ts';
 import { prepareFirstProcess } from './first-process.ts';
 import { withoutSecrets } from './hidden-secrets.ts';
-import { usersLibraryPath } from './library-path.ts';
+import { ownLibraries, usersLibraryPath } from './library-path.ts';
 import { complain, failureOf, installFatalHandlers, nameProcess } from './process-shell.ts';
 
 export interface ProcessCommand {
@@ -31,7 +30,7 @@ export interface ProcessCommand {
 
 /** Ends the process when the command has ended. */
 export async function runProcess({ argv, failureCode, name, run, serves }: ProcessCommand): Promise<void> {
-  const libraryPath = usersLibraryPath(process.env.LD_LIBRARY_PATH, join(import.meta.dirname, '../lib'));
+  const libraryPath = usersLibraryPath(process.env.LD_LIBRARY_PATH, ownLibraries);
   if (libraryPath === undefined) delete process.env.LD_LIBRARY_PATH;
   else process.env.LD_LIBRARY_PATH = libraryPath;
   const shown = withoutSecrets(argv);

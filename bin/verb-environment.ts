@@ -6,7 +6,6 @@ import { fetchKeys } from '../access/login/fetch-keys.ts';
 import { openProvider } from '../access/sign-on/provider.ts';
 import { exchange } from '../access/trust/join-exchange.ts';
 import { remoteAccess } from '../access/trust/remote-access.ts';
-import { onProcessSignals } from '../agent/exec/process-signals.ts';
 import { openLocalAgent } from '../cli/local-agent.ts';
 import type { SessionEnvironment } from '../cli/session.ts';
 import { findMachineSettings } from '../cli/settings/own-machine.ts';
@@ -15,9 +14,12 @@ import { networkClient } from '../common/client/network-client.ts';
 import { readUserText } from '../common/files/user-file.ts';
 import { lookUpHost } from '../common/host/look-up-host.ts';
 import { fetchText } from '../common/http/send-request.ts';
+import { onProcessSignals } from '../common/job/job-signals.ts';
+import { startWatchedJob } from '../common/job/watched-job.ts';
 import { silentLogger } from '../common/log.ts';
 import { realSenses } from '../network/bystanders/real-senses.ts';
 import { tcpReach, testPort } from '../registry/keeper/tcp-reach.ts';
+import { withOwnLibraries } from './library-path.ts';
 import { outliveReader, writeOutput } from './process-shell.ts';
 import type { RunContext } from './run-role.ts';
 
@@ -44,11 +46,8 @@ export function verbEnvironment(context: RunContext, otherCommands: readonly str
     onInterrupt: (listener) => {
       for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, listener);
     },
-    relaySignals: (listener) => {
-      onProcessSignals((signal, alreadyDelivered) => {
-        if (!alreadyDelivered) listener(signal);
-      });
-    },
+    relaySignals: onProcessSignals,
+    startJob: (options) => startWatchedJob(options, withOwnLibraries(process.env)),
     uptimeMs: () => uptime() * 1000,
     lookupSrv,
     lookUpHost,

@@ -13,6 +13,7 @@ import type { EndpointAddress } from '../common/client/endpoints/endpoint-addres
 import { discoverEndpoints, discoveredServerName, type LookupSrv } from '../common/client/endpoints/srv-endpoints.ts';
 import { outgoingCall } from '../common/client/outgoing-call.ts';
 import type { Responder } from '../common/config/forwarding-rules.ts';
+import type { WatchedJob, WatchedJobOptions } from '../common/job/watched-job.ts';
 import { type LogFields, type Logger, silentLogger } from '../common/log.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
@@ -52,6 +53,7 @@ export interface SessionEnvironment {
    * verb runs.
    */
   readonly relaySignals: (listener: (signal: NodeJS.Signals) => void) => void;
+  readonly startJob: (options: WatchedJobOptions) => WatchedJob;
   /** Like the clock's monotonic time, but it also advances while the machine is suspended. */
   readonly uptimeMs: () => number;
   readonly lookupSrv: LookupSrv;

@@ -65,7 +65,7 @@ const all = sources();
  */
 const order: Readonly<Record<string, string>> = {
   '.': 'common registry access network edge dashboard server|agent|dns|proxy|sync|cli|ui bin deploy',
-  common: 'runtime host files config x509 tls metrics http wire snapshot client records port consul|kubernetes',
+  common: 'runtime host job files config x509 tls metrics http wire snapshot client records port consul|kubernetes',
   'common/wire': 'protobuf api http2 grpc',
   'common/port': 'listener routes operations gateway v2-api serve',
   'common/runtime': 'limits tasks disk|process',
@@ -302,7 +302,9 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['agent/checks/udp-probe.ts', 'probes'],
   ['agent/definitions/definition-directory.ts', 'definition files'],
   ['agent/docker/engine-socket.ts', 'the socket of a container engine, and the process table'],
-  ['agent/exec/child.ts', 'a child process'],
+  ['common/host/process-table.ts', 'the process table'],
+  ['common/job/job.ts', 'a child process'],
+  ['common/job/watched-job.ts', 'a child process'],
   ['agent/checks/end-orphans.ts', 'the process table'],
   ['agent/exec/listening-sockets.ts', 'the process table'],
   ['agent/publish/udp-ports.ts', 'the table of sockets'],

@@ -3,8 +3,9 @@
 // variable in their environment. One that has closed its output is a daemon and goes on, as after
 // the normal end of a check.
 
-import { readFileSync, readlinkSync } from 'node:fs';
+import { readlinkSync } from 'node:fs';
 import { markedProcesses } from '../../common/host/marked-processes.ts';
+import { processEntry } from '../../common/host/process-table.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
 
 /** Has the result of `ownProcess`. */
@@ -18,8 +19,7 @@ export function ownProcess(): string {
 /** Whether the process with this result of `ownProcess` runs here, as far as this one can see. */
 export function isRunning(mark: string): boolean {
   const [pid, start, itsNamespace] = mark.split(':');
-  const stat = statOf(Number(pid));
-  return itsNamespace === namespace() && stat[startField] === start && stat[stateField] !== 'Z';
+  return itsNamespace === namespace() && startOf(Number(pid)) === start && !processEntry(Number(pid))?.isZombie;
 }
 
 /** Returns the number of processes that were found. Call it before the first check starts. */
@@ -29,7 +29,7 @@ export function endOrphans(): number {
   );
   for (const { pid } of orphans) {
     // It may have ended with another one.
-    attempt(() => process.kill(-Number(statOf(pid)[groupField]), 'SIGKILL'));
+    attempt(() => process.kill(-processEntry(pid)!.group, 'SIGKILL'));
   }
   return orphans.length;
 }
@@ -43,19 +43,9 @@ function hasEnded(owner: string): boolean {
   return itsNamespace === namespace() && start !== startOf(Number(pid));
 }
 
-/** Indexes in /proc/PID/stat after the name, see proc(5). */
-const stateField = 0;
-const groupField = 2;
-const startField = 19;
-
-function startOf(pid: number): string {
-  return statOf(pid)[startField] ?? '';
-}
-
 /** Empty if the process does not exist. */
-function statOf(pid: number): readonly string[] {
-  const text = attempt(() => readFileSync(`/proc/${pid}/stat`, 'latin1'));
-  return text === undefined ? [] : text.slice(text.lastIndexOf(')') + 2).split(' ');
+function startOf(pid: number): string {
+  return String(processEntry(pid)?.start ?? '');
 }
 
 function namespace(): string {

@@ -1,5 +1,5 @@
-// Chooses the port of a service among those on which its processes listen, and the address at which
-// clients reach it. Pure.
+// Decides which of the ports of a command its clients could mean, and at which address they reach
+// one. Pure.
 //
 // Worked example: a development server listens on [::]:5173, and on a port for its browser client,
 // 127.0.0.1:41233, that the kernel chose -> port 5173 on all interfaces.
@@ -11,8 +11,6 @@ import type { ListeningSocket } from './listening-sockets.ts';
 export interface PortPreferences {
   /** The variable PORT that the command got from its user. */
   readonly wanted: number | undefined;
-  /** The present choice, which stays while it is as good as any other. */
-  readonly current: number | undefined;
   /** Ports that the kernel chooses for programs that ask for any. */
   readonly anyPortRange: readonly [from: number, to: number];
 }
@@ -22,23 +20,20 @@ export interface PortChoice {
   readonly addresses: readonly string[];
 }
 
-/** Undefined if there is no port that clients could mean. */
-export function choosePort(sockets: readonly ListeningSocket[], preferences: PortPreferences): PortChoice | undefined {
-  const { wanted, current, anyPortRange } = preferences;
+/** The ports that clients could mean, in ascending order. */
+export function candidatePorts(sockets: readonly ListeningSocket[], preferences: PortPreferences): PortChoice[] {
+  const { wanted, anyPortRange } = preferences;
   const [from, to] = anyPortRange;
   const ports = new Set(sockets.filter(({ isDebugger }) => !isDebugger).map(({ port }) => port));
-  const candidates = [...ports].map((port) => {
-    const addresses = sockets.filter((socket) => socket.port === port).map(({ address }) => address);
-    const isInternal = addresses.every(isLoopback);
-    const isRandom = port >= from && port <= to;
-    // A random port on loopback is a channel between processes.
-    const rank = port === wanted ? 0 : isRandom ? (isInternal ? undefined : 3) : isInternal ? 2 : 1;
-    return { port, addresses, rank };
-  });
-  const [best] = candidates
-    .filter((candidate) => candidate.rank !== undefined)
-    .sort((a, b) => a.rank! - b.rank! || Number(b.port === current) - Number(a.port === current) || a.port - b.port);
-  return best === undefined ? undefined : { port: best.port, addresses: best.addresses };
+  const all = [...ports]
+    .sort((a, b) => a - b)
+    .map((port) => ({ port, addresses: sockets.filter((each) => each.port === port).map(({ address }) => address) }));
+  if (wanted !== undefined && ports.has(wanted)) return all.filter(({ port }) => port === wanted);
+  const isInternal = ({ addresses }: PortChoice): boolean => addresses.every(isLoopback);
+  const isRandom = ({ port }: PortChoice): boolean => port >= from && port <= to;
+  const hasPublicPort = all.some((each) => !isInternal(each) && !isRandom(each));
+  // On loopback, a random port is a channel between processes, and a port beside a public one is for administration.
+  return all.filter((each) => !isInternal(each) || !(isRandom(each) || hasPublicPort));
 }
 
 export interface Reachability {

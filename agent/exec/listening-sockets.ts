@@ -2,9 +2,8 @@
 // Linux only: /proc has the listening sockets of a network namespace, and which process has which
 // socket.
 
-import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { socketTablePlace } from '../../common/host/address-octets.ts';
-import { type Mark, markedProcesses } from '../../common/host/marked-processes.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
 
 export interface ListeningSocket {
@@ -18,20 +17,15 @@ export interface ListeningSocket {
 /** The state LISTEN in /proc/net/tcp. */
 const listenState = '0A';
 
-/**
- * `mark`: a variable in the environment of the command, whose process id is `pid`. It may have
- * ended and left others.
- */
-export function listeningSockets(pid: number, mark: Mark): readonly ListeningSocket[] {
-  const byInode = socketsSeenBy(pid);
-  if (byInode.size === 0 && existsSync(`/proc/${pid}`)) return [];
-  const processes = markedProcesses(mark);
-  if (byInode.size === 0) for (const [inode, place] of socketsSeenBy(processes[0]?.pid)) byInode.set(inode, place);
+/** `pids`: the processes of the command. The first that still runs shows their network namespace. */
+export function listeningSockets(pids: readonly number[]): readonly ListeningSocket[] {
+  const byInode = socketsSeenBy(pids.find((pid) => attempt(() => readlinkSync(`/proc/${pid}/ns/net`))));
   const found: ListeningSocket[] = [];
-  for (const { pid: owner, environment } of processes) {
+  for (const owner of byInode.size === 0 ? [] : pids) {
     const inodes = socketInodes(owner).filter((inode) => byInode.has(inode));
     if (inodes.length === 0) continue;
-    const debuggers = debuggerPorts([commandLine(owner), ...environment.filter((each) => /_OPTIONS=/.test(each))]);
+    const variables = wordsOf(owner, 'environ').filter((each) => /_OPTIONS=/.test(each));
+    const debuggers = debuggerPorts([wordsOf(owner, 'cmdline').join(' '), ...variables]);
     for (const inode of inodes) {
       const place = byInode.get(inode)!;
       found.push({ ...place, isDebugger: debuggers.has(place.port) });
@@ -78,8 +72,8 @@ function socketInodes(pid: number): readonly string[] {
   return links.flatMap((link = '') => /^socket:\[(\d+)\]$/.exec(link)?.[1] ?? []);
 }
 
-function commandLine(pid: number): string {
-  return attempt(() => readFileSync(`/proc/${pid}/cmdline`, 'utf8').replaceAll('\0', ' ')) ?? '';
+function wordsOf(pid: number, file: 'cmdline' | 'environ'): readonly string[] {
+  return attempt(() => readFileSync(`/proc/${pid}/${file}`, 'utf8').split('\0')) ?? [];
 }
 
 /** The pattern counts only after the first occurrence of the word. */

@@ -5,7 +5,6 @@ import type { HostAddress } from '../../common/client/host-address.ts';
 import { formatHostPort } from '../../common/config/host-port.ts';
 import { silentLogger } from '../../common/log.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
-import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { CheckStatus } from '../../registry/records/instances/instance.ts';
 import type { ProbeFor } from '../checks/create-probe.ts';
@@ -17,8 +16,8 @@ import type { LocalService } from '../state/local-service.ts';
 import { ServiceTable } from '../state/service-table.ts';
 import { noRegistrationStore } from '../store/registration-store.ts';
 import { type Announcement, Announcements } from './announcements.ts';
-import { choosePort, type PortChoice, reachability } from './choose-port.ts';
-import type { ListeningSocket } from './listening-sockets.ts';
+import { candidatePorts, type PortChoice, reachability } from './choose-port.ts';
+import { type FollowPortOptions, followPort } from './follow-port.ts';
 import type { Publication, PublicationParts } from './publication.ts';
 
 /** How long the end waits for the cluster. */
@@ -26,7 +25,7 @@ const clusterPatienceMs = 2000;
 /** If nothing shows where a process listens, it has started once it has run for this long. */
 const startMs = 3000;
 
-export interface WrappedServiceOptions extends Pick<FollowPortOptions, 'sockets' | 'anyPortRange'> {
+export interface WrappedServiceOptions extends Pick<FollowPortOptions, 'sockets' | 'anyPortRange' | 'onSeveralPorts'> {
   readonly publish: (parts: PublicationParts) => Publication;
   readonly environment: RoleEnvironment;
   readonly probeFor: ProbeFor;
@@ -142,12 +141,13 @@ export class WrappedService {
   }
 
   #follow(): { cancel(): void } {
-    const { anyPortRange, environment, sockets, wantedPort: wanted } = this.#options;
+    const { anyPortRange, environment, onSeveralPorts, sockets, wantedPort: wanted } = this.#options;
     return followPort({
       clock: environment.clock,
       sockets,
       wanted,
       anyPortRange,
+      onSeveralPorts,
       isHealthy: () => this.#current?.status === 'passing',
       onChoice: (choice) => {
         this.#found = choice;
@@ -241,54 +241,11 @@ export class WrappedService {
   /** Where the process listens, if clients cannot reach it on the port that the user chose. */
   #misplaced(port: number): string | undefined {
     const { anyPortRange, hostAddress, sockets } = this.#options;
-    const choice = port === 0 ? undefined : choosePort(sockets(), { wanted: port, current: undefined, anyPortRange });
+    const found = port === 0 ? [] : candidatePorts(sockets(), { wanted: port, anyPortRange });
+    const [choice] = found;
     if (choice === undefined) return undefined;
-    if (choice.port !== port) return `it listens on port ${choice.port}, not on ${port}`;
+    if (choice.port !== port)
+      return `it listens on port ${found.map((each) => each.port).join(' and ')}, not on ${port}`;
     return reachability(choice, hostAddress.current).problem;
   }
-}
-
-const lookEveryMs = 500;
-/** A process may open several ports at its start. */
-const settleMs = 500;
-/** A process that restarts opens its ports again. */
-const replaceAfterMs = 1500;
-/** For this long after a choice, a better port replaces it. */
-const doubtMs = 10_000;
-
-interface FollowPortOptions {
-  readonly clock: Clock;
-  readonly sockets: () => readonly ListeningSocket[];
-  /** The variable PORT that the command got from its user. */
-  readonly wanted: number | undefined;
-  readonly anyPortRange: readonly [from: number, to: number];
-  readonly isHealthy: () => boolean;
-  /** Called with the first choice, and whenever it changes. */
-  readonly onChoice: (choice: PortChoice) => void;
-}
-
-/**
- * Follows the port on which the processes of a command listen: waits for the first one, and looks for another while
- * the service is unhealthy, because its process may have chosen a new one.
- */
-function followPort(options: FollowPortOptions): Timer {
-  const { anyPortRange, clock, isHealthy, onChoice, sockets, wanted } = options;
-  let chosen: { readonly choice: PortChoice; readonly text: string; readonly atMs: number } | undefined;
-  /** What the last look would have chosen, and since when. */
-  let candidate: { readonly text: string; readonly sinceMs: number } | undefined;
-  return clock.every(lookEveryMs, () => {
-    const nowMs = clock.monotonicMs();
-    if (chosen !== undefined && nowMs - chosen.atMs > doubtMs && isHealthy()) return;
-    const choice = choosePort(sockets(), { wanted, current: chosen?.choice.port, anyPortRange });
-    const text = JSON.stringify(choice);
-    if (choice === undefined || text === chosen?.text) {
-      candidate = undefined;
-      return;
-    }
-    if (candidate?.text !== text) candidate = { text, sinceMs: nowMs };
-    const patienceMs = chosen === undefined ? settleMs : replaceAfterMs;
-    if (nowMs - candidate.sinceMs < patienceMs) return;
-    chosen = { choice, text, atMs: nowMs };
-    onChoice(choice);
-  });
 }

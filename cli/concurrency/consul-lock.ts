@@ -10,17 +10,19 @@ import { sleep } from '../../common/runtime/wait.ts';
 import { apiEntries, entryTarget } from '../../registry/kv/api-entries.ts';
 import { keyBytes } from '../../registry/records/kv/kv-records.ts';
 import { exitCodes, failure, RemoteError } from '../exit-error.ts';
-import { bytesOf } from '../format/byte-text.ts';
+import { bytesOf, printableBytes } from '../format/byte-text.ts';
 import type { AgentRequest, LocalAgent } from '../local-agent.ts';
 import type { Session } from '../session.ts';
+import { holdLeftMs, holdValue } from './hold.ts';
 import { heldByOther, type JobLock, type LockWish } from './job-lock.ts';
 
 /** Consul's clients refuse to use a key with other flags as a lock. */
 const lockFlags = 0x2ddccbc058a50c18n;
 /** The shortest that the API accepts. */
 const ttlMsMin = 10_000;
-/** After a session has expired, nobody gets its lock for this time. Its holder uses a third to notice that. */
+/** After a session has ended, nobody gets its lock for this time. Its holder uses a third to notice that. */
 const lockDelayMs = 15_000;
+const delayLeftMs = (lockDelayMs * 2) / 3;
 const watchMs = 60_000;
 const answerMs = 5_000;
 const retryMs = 1_000;
@@ -32,7 +34,6 @@ export async function takeConsulLock(session: Session, agent: LocalAgent, wish: 
 }
 
 class ConsulLock implements JobLock {
-  readonly lost: Promise<void>;
   readonly #session: Session;
   readonly #agent: LocalAgent;
   readonly #wish: LockWish;
@@ -43,17 +44,19 @@ class ConsulLock implements JobLock {
   readonly #interrupt = new AbortController();
   readonly #closing = new AbortController();
   #id = '';
-  /** The sessions to which `unlockAfter` may have passed the lock. */
+  /** The sessions to which `#handOver` may have passed the lock. */
   readonly #heirs = new Set<string>();
   /** In uptime: until then, nobody else can have the lock unless somebody ends the session. */
   #safeUntilMs = 0;
   #timer: Timer | undefined;
+  #listener = (): void => {};
+  /** The value of the key; empty without a hold. */
+  #hold = '';
 
   constructor(session: Session, agent: LocalAgent, wish: LockWish) {
     [this.#session, this.#agent, this.#wish] = [session, agent, wish];
     this.#key = posix.join(`/${bytesOf(wish.name).toString('latin1')}`, '.lock').slice(1);
     this.#ttlMs = Math.max(ttlMsMin, wish.ttlSeconds * 1000);
-    this.lost = once(this.#loss.signal, 'abort').then(() => {});
     session.onInterrupt(() => this.#interrupt.abort(failure('context canceled')));
   }
 
@@ -65,8 +68,12 @@ class ConsulLock implements JobLock {
     return { CONSUL_LOCK_HELD: 'true', [this.mark.name]: this.#id };
   }
 
-  isLost(): boolean {
-    return this.#loss.signal.aborted || this.#session.uptimeMs() >= this.#safeUntilMs;
+  safeUntilMs(): number {
+    return this.#safeUntilMs;
+  }
+
+  onChange(listener: () => void): void {
+    this.#listener = listener;
   }
 
   async acquire(): Promise<void> {
@@ -78,11 +85,21 @@ class ConsulLock implements JobLock {
     for (let read = await this.#read(); ;) {
       const { entry, index } = read;
       if (entry !== undefined && entry.flags !== lockFlags) throw failure(`the key ${entry.key} is not a lock`);
-      if (entry?.holder === undefined && (await this.#change({ acquire: this.#id }))) break;
+      const holdMs = holdLeftMs(clock, entry?.value ?? '');
+      const holder = entry?.holder?.session;
+      // A job may outlast its hold, so only the session that the value names is released.
+      if (holdMs === 0 && holder !== undefined && `${entry?.value}`.endsWith(` ${holder}`)) {
+        await this.#change({ release: holder });
+        read = await this.#read();
+        continue;
+      }
+      const isFree = holder === undefined && !holdMs;
+      this.#hold = this.#wish.holdMs > 0 ? holdValue(clock, this.#wish.holdMs) : '';
+      if (isFree && (await this.#change({ acquire: this.#id }, this.#hold))) break;
       const leftMs = endMs - clock.monotonicMs();
       if (leftMs <= 0) throw heldByOther(this.#wish);
-      // The end of a lock delay changes no key.
-      const waitMs = Math.ceil(Math.min(leftMs, entry?.holder === undefined ? retryMs : watchMs));
+      // The end of a lock delay changes no key, and neither does that of a hold.
+      const waitMs = Math.ceil(Math.min(leftMs, isFree ? retryMs : watchMs, holdMs || watchMs));
       read = await this.#read({ index, waitMs, signal }).catch(() => sleep(clock, retryMs).then(() => read));
       signal.throwIfAborted();
     }
@@ -90,31 +107,30 @@ class ConsulLock implements JobLock {
   }
 
   async holdUntilInterrupt(): Promise<void> {
-    this.#session.out.write(`${keyBytes(this.#key)}\n`);
+    this.#session.out.write(`${printableBytes(keyBytes(this.#key))}\n`);
     const over = AbortSignal.any([this.#interrupt.signal, this.#loss.signal]);
     if (!over.aborted) await once(over, 'abort');
     this.#loss.signal.throwIfAborted();
   }
 
   unlock(): Promise<boolean> {
-    return this.#change({ release: this.#id });
+    const leftMs = holdLeftMs(this.#session.clock, this.#hold);
+    return leftMs ? this.#handOver(leftMs) : this.#change({ release: this.#id });
   }
 
-  /** Passes the lock to a session that nobody renews. That ends after twice its TTL, or at once with a lock delay. */
-  async unlockAfter(ms: number): Promise<boolean> {
+  /** Keeps out clients that know nothing of holds, with a session that nobody renews. That ends after twice its TTL. */
+  async #handOver(ms: number): Promise<boolean> {
     const holder = (await this.#read()).entry?.holder?.session;
     // The answer to an earlier attempt may have been lost.
     if (holder !== this.#id) return holder !== undefined && this.#heirs.has(holder);
-    const isShort = ms < 2 * ttlMsMin;
-    const heir = await this.#createSession(isShort ? { ttlMs: ttlMsMin, delayMs: ms } : { ttlMs: ms / 2, delayMs: 0 });
+    const heir = await this.#createSession({ ttlMs: Math.max(ttlMsMin, ms / 2), delayMs: 0 });
     this.#heirs.add(heir);
     const key = JSON.stringify(`${keyBytes(this.#key)}`);
+    const value = Buffer.from(`${this.#hold} ${heir}`).toString('base64');
     // JSON.stringify cannot write a number of 64 bits.
     const step = (verb: string, id: string): string =>
-      `{"KV":{"Verb":"${verb}","Key":${key},"Flags":${lockFlags},"Session":${JSON.stringify(id)}}}`;
+      `{"KV":{"Verb":"${verb}","Key":${key},"Value":"${value}","Flags":${lockFlags},"Session":${JSON.stringify(id)}}}`;
     await this.#put('/v1/txn', { body: `[${step('unlock', this.#id)},${step('lock', heir)}]` });
-    // If this fails, the session expires by itself, and the lock is only kept longer.
-    if (isShort) await this.#put(`/v1/session/destroy/${heir}`).catch(() => {});
     return true;
   }
 
@@ -135,19 +151,21 @@ class ConsulLock implements JobLock {
 
   /** `askedMs`: when the request was sent that the agent has confirmed. */
   #renewed(askedMs: number): void {
-    this.#safeUntilMs = askedMs + this.#ttlMs + lockDelayMs / 3;
+    if (this.#loss.signal.aborted) return;
+    this.#safeUntilMs = askedMs + this.#ttlMs + lockDelayMs / 3 + this.#wish.graceMs;
+    this.#listener();
     this.#renewAfter(this.#ttlMs / 3);
   }
 
   #renewAfter(pauseMs: number): void {
     const { clock, uptimeMs } = this.#session;
     if (this.#closing.signal.aborted) return;
-    this.#timer = clock.after(Math.max(0, Math.min(pauseMs, this.#safeUntilMs - uptimeMs())), () => {
-      if (this.isLost()) return this.#lose();
+    const leftMs = (): number => this.#safeUntilMs - this.#wish.graceMs - uptimeMs();
+    this.#timer = clock.after(Math.max(0, Math.min(pauseMs, leftMs())), () => {
+      if (leftMs() <= 0) return this.#lose(this.#wish.graceMs);
       const askedMs = uptimeMs();
-      const timeoutMs = Math.ceil(Math.min(answerMs, this.#safeUntilMs - askedMs));
-      this.#put(`/v1/session/renew/${this.#id}`, { timeoutMs, signal: this.#closing.signal }).then(
-        ({ isFound }) => (isFound ? this.#renewed(askedMs) : this.#lose()),
+      this.#renew(Math.ceil(Math.min(answerMs, leftMs()))).then(
+        (exists) => (exists ? this.#renewed(askedMs) : this.#lose(delayLeftMs)),
         () => this.#renewAfter(retryMs),
       );
     });
@@ -158,13 +176,25 @@ class ConsulLock implements JobLock {
     const { signal } = this.#closing;
     for (let index = 0; !signal.aborted;) {
       const read = await this.#read({ index, waitMs: watchMs, signal }).catch(() => undefined);
-      if (read !== undefined && read.entry?.holder?.session !== this.#id) return this.#lose();
+      if (read !== undefined && read.entry?.holder?.session !== this.#id) {
+        // Only the end of the session begins a lock delay. A key that was deleted or released is free at once.
+        const mayBeDelayed = read.entry !== undefined && read.entry.holder === undefined;
+        return this.#lose(mayBeDelayed && !(await this.#renew(retryMs).catch(() => true)) ? delayLeftMs : 0);
+      }
       index = read?.index ?? 0;
       if (read === undefined && !signal.aborted) await sleep(this.#session.clock, retryMs);
     }
   }
 
-  #lose(): void {
+  /** Resolves with whether the session exists. */
+  async #renew(timeoutMs: number): Promise<boolean> {
+    return (await this.#put(`/v1/session/renew/${this.#id}`, { timeoutMs, signal: this.#closing.signal })).isFound;
+  }
+
+  /** `leftMs`: for how long nobody else can get the lock. */
+  #lose(leftMs: number): void {
+    this.#safeUntilMs = Math.min(this.#safeUntilMs, this.#session.uptimeMs() + Math.min(leftMs, this.#wish.graceMs));
+    this.#listener();
     this.#loss.abort(failure('session expired'));
   }
 
@@ -175,8 +205,8 @@ class ConsulLock implements JobLock {
     return { entry: apiEntries(answer.text).at(0), index: answer.index };
   }
 
-  async #change(condition: Readonly<Record<string, string>>): Promise<boolean> {
-    const { text } = await this.#put(entryTarget(this.#key, { ...condition, flags: String(lockFlags) }));
+  async #change(condition: Readonly<Record<string, string>>, body = ''): Promise<boolean> {
+    const { text } = await this.#put(entryTarget(this.#key, { ...condition, flags: String(lockFlags) }), { body });
     return text.trim() === 'true';
   }
 

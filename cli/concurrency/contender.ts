@@ -18,11 +18,12 @@ import {
   type TxnResponse,
   type WatchResponse,
 } from '../../common/wire/api/generated/messages.ts';
-import { createdAt, get, putWith, remove } from '../../common/wire/api/txn.ts';
+import { createdAt, get, isUnchanged, putWith, remove } from '../../common/wire/api/txn.ts';
 import { createWatchStream, type WatchRange } from '../etcd/watch-stream.ts';
 import { printableBytes } from '../format/byte-text.ts';
 import { hexId } from '../format/go-number.ts';
 import type { Session } from '../session.ts';
+import { holdLeftMs } from './hold.ts';
 
 /** The prefix of all contenders' keys for a name. */
 export function contenderPrefix(name: Buffer): Buffer {
@@ -31,6 +32,11 @@ export function contenderPrefix(name: Buffer): Buffer {
 
 export function contenderKey(prefix: Buffer, lease: bigint): Buffer {
   return Buffer.concat([prefix, Buffer.from(hexId(lease))]);
+}
+
+/** Has the end of the latest hold, from the start of its job on. */
+export function holdKey(prefix: Buffer): Buffer {
+  return Buffer.concat([prefix, Buffer.from('hold')]);
 }
 
 /** Finds the first-created key, which is the holder. */
@@ -71,7 +77,7 @@ export async function leave(session: Session, key: Buffer, createRevision: numbe
   await session.client.txn(request, session.call());
 }
 
-/** Resolves when no key under the prefix is left that was created before `createRevision`. */
+/** Resolves when no key under the prefix is left that was created before `createRevision`, and no hold. */
 export async function untilFirst(
   session: Session,
   { prefix, createRevision, signal }: { prefix: Buffer; createRevision: number; signal: AbortSignal },
@@ -81,12 +87,26 @@ export async function untilFirst(
     sortOrder: Order.DESCEND,
     maxCreateRevision: createRevision - 1,
   });
+  const reads = TxnRequest.create({ success: [get(lastBefore), get(holdKey(prefix))] });
   for (;;) {
-    signal.throwIfAborted();
-    const { header, kvs } = await session.client.range(lastBefore, session.call());
-    const [last] = kvs;
-    if (last === undefined) return;
-    await untilDeleted(session, { range: keyFrom(last.key, header?.revision ?? 0), signal });
+    const { header, responses } = await session.client.txn(reads, session.call());
+    const [last, hold] = responses.map(({ responseRange }) => responseRange?.kvs[0]);
+    const obstacle = last ?? (hold && holdLeftMs(session.clock, hold.value) !== undefined ? hold : undefined);
+    if (obstacle === undefined) return;
+    const { key, modRevision, value } = obstacle;
+    const leftMs = holdLeftMs(session.clock, value);
+    if (leftMs === 0) {
+      const removal = TxnRequest.create({ compare: [isUnchanged(key, modRevision)], success: [remove(key)] });
+      await session.client.txn(removal, session.call());
+      continue;
+    }
+    const over = new AbortController();
+    const timer = leftMs === undefined ? undefined : session.clock.after(leftMs, () => over.abort());
+    const watch = { range: keyFrom(key, (header?.revision ?? 0) + 1), signal: AbortSignal.any([signal, over.signal]) };
+    // A put may turn the key into a hold.
+    await watchUntil(session, watch, ({ events }) => events[0])
+      .catch((error: unknown) => over.signal.aborted || Promise.reject(error))
+      .finally(() => timer?.cancel());
   }
 }
 

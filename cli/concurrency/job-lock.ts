@@ -8,6 +8,10 @@ export interface LockWish {
   readonly ttlSeconds: number;
   /** How long to wait for another holder. It may be 0, or infinite. */
   readonly waitMs: number;
+  /** For how long after it was acquired nobody else gets the lock, whatever becomes of this process. */
+  readonly holdMs: number;
+  /** How long the job may take to stop. */
+  readonly graceMs: number;
 }
 
 /** A lock that has been acquired. */
@@ -16,16 +20,14 @@ export interface JobLock {
   readonly variables: Readonly<Record<string, string>>;
   /** One of them, whose value is unique. It identifies the processes of the command. */
   readonly mark: { readonly name: string; readonly value: string };
-  /** Resolves when another client may have the lock. */
-  readonly lost: Promise<void>;
-  /** The same at this moment: after this process was stopped, it is right before any timer has fired. */
-  isLost(): boolean;
+  /** Until then, in `session.uptimeMs`, nobody else can have the lock. It moves with each renewal, and at a loss. */
+  safeUntilMs(): number;
+  /** Sets the listener for changes of `safeUntilMs`. */
+  onChange(listener: () => void): void;
   /** Prints the key, and resolves at the first SIGINT or SIGTERM. Rejects if the lock is lost before. */
   holdUntilInterrupt(): Promise<void>;
-  /** Resolves with whether the lock was still held. */
+  /** Releases the lock, or leaves it to the rest of its hold. Resolves with whether it was still held. It may be retried. */
   unlock(): Promise<boolean>;
-  /** Like `unlock`, but nobody gets the lock for this time. That needs no running process. It may be retried. */
-  unlockAfter(ms: number): Promise<boolean>;
   /** Never rejects. */
   close(): Promise<void>;
 }

@@ -10,8 +10,8 @@ import { keyFrom, untilDeleted } from './contender.ts';
 
 /** clientv3's concurrency.defaultSessionTTL. */
 export const sessionTtlSeconds = 60;
-/** A holder that cannot renew its lease stops a tenth of the TTL early, but not more than this. */
-const leadMsMax = 5_000;
+/** A holder that cannot renew its lease has stopped a tenth of the TTL early, but not more than this. */
+const marginMsMax = 1_000;
 
 export interface LeaseSession {
   readonly lease: bigint;
@@ -21,13 +21,8 @@ export interface LeaseSession {
    */
   readonly signal: AbortSignal;
   readonly over: Promise<'interrupted' | 'lost'>;
-  /** Resolves when another client may have the key, interrupted or not. */
-  readonly lost: Promise<void>;
-  /**
-   * Checks the same right now: after this process was stopped, the result is correct before any
-   * timer has fired.
-   */
-  isLost(): boolean;
+  /** Until then, in `session.uptimeMs`, nobody else can have the key. 0 once somebody has removed it. */
+  safeUntilMs(): number;
   /** The error to report if `over` resolves with 'lost'. */
   readonly lostError: ExitError;
   /**
@@ -42,11 +37,15 @@ export interface LeaseSessionOptions {
   readonly ttlSeconds: number;
   /** The error message of a command that has lost its lease. */
   readonly lostMessage: string;
+  /** The session counts as lost this long before it is no longer safe, so that its job has time to stop. */
+  readonly graceMs?: number;
+  /** Called when `safeUntilMs` has changed. */
+  readonly onChange?: () => void;
 }
 
 export async function openLeaseSession(
   session: Session,
-  { ttlSeconds, lostMessage }: LeaseSessionOptions,
+  { ttlSeconds, lostMessage, graceMs = 0, onChange = () => {} }: LeaseSessionOptions,
 ): Promise<LeaseSession> {
   const request = LeaseGrantRequest.create({ ttl: ttlSeconds > 0 ? ttlSeconds : sessionTtlSeconds });
   const askedMs = session.uptimeMs();
@@ -54,9 +53,15 @@ export async function openLeaseSession(
   const interrupted = new AbortController();
   const lost = new AbortController();
   const lostError = new ExitError(exitCodes.error, lostMessage);
-  const lose = (): void => lost.abort(lostError);
-  const lease = { id, deadlineMs: askedMs + ttl * 1000, leadMs: Math.min(ttl * 100, leadMsMax) };
-  const renewal = renewLease(session, lease, { renewed: () => {}, gone: lose });
+  let isRemoved = false;
+  const lose = (isCertain: boolean): void => {
+    isRemoved ||= isCertain;
+    onChange();
+    lost.abort(lostError);
+  };
+  const marginMs = Math.min(ttl * 100, marginMsMax);
+  const lease = { id, deadlineMs: askedMs + ttl * 1000, leadMs: marginMs + graceMs };
+  const renewal = renewLease(session, lease, { renewed: onChange, gone: lose });
   session.onInterrupt(() => interrupted.abort(new ExitError(exitCodes.error, 'context canceled')));
   const signal = AbortSignal.any([lost.signal, interrupted.signal]);
   const closed = new AbortController();
@@ -64,13 +69,15 @@ export async function openLeaseSession(
     lease: id,
     signal,
     over: aborted(signal).then(() => (signal.reason === lostError ? 'lost' : 'interrupted')),
-    lost: aborted(lost.signal),
-    isLost: () => lost.signal.aborted || renewal.isOver(),
+    safeUntilMs: () => (isRemoved ? 0 : renewal.deadlineMs() - marginMs),
     lostError,
     dependOn(key, sinceRevision) {
       const watch = { range: keyFrom(key, sinceRevision + 1), signal: closed.signal };
       // If the watch ends, the lease still detects the loss.
-      untilDeleted(session, watch).then(lose, () => {});
+      untilDeleted(session, watch).then(
+        () => lose(true),
+        () => {},
+      );
     },
     async close() {
       closed.abort();

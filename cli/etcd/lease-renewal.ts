@@ -23,13 +23,15 @@ const lookEveryMs = 100;
 
 export interface LeaseRenewalListener {
   renewed(response: LeaseKeepAliveResponse): void;
-  /** The last call. */
-  gone(): void;
+  /** The last call. `isCertain`: the server has said so. */
+  gone(isCertain: boolean): void;
 }
 
 export interface LeaseRenewal {
   /** Whether the server may have ended the lease by now, even if `gone` has not been called yet. */
   isOver(): boolean;
+  /** The earliest time at which the lease can end by itself, in `session.uptimeMs`. */
+  deadlineMs(): number;
   /** Stops renewing, without calling the listener. */
   close(): void;
 }
@@ -55,16 +57,17 @@ export function renewLease(
   let next: Timer | undefined;
   /** When the renewal was sent that has not been answered yet. */
   let sentMs: number | undefined;
-  const isOver = (): boolean => uptimeMs() + lookEveryMs + leadMs >= deadlineMs;
+  let isGone = false;
+  const isOver = (): boolean => isGone || uptimeMs() + lookEveryMs + leadMs >= deadlineMs;
   const close = (): void => {
     next?.cancel();
     look.cancel();
     stream.close();
   };
-  const gone = (): void => {
-    deadlineMs = 0;
+  const gone = (isCertain = false): void => {
+    isGone = true;
     close();
-    listener.gone();
+    listener.gone(isCertain);
   };
   const renew = (): void => {
     if (sentMs !== undefined) {
@@ -74,7 +77,7 @@ export function renewLease(
     }
     sentMs = uptimeMs();
     stream.send(LeaseKeepAliveRequest.create({ id }));
-    next = clock.after((deadlineMs - sentMs) / 3, renew);
+    next = clock.after((deadlineMs - leadMs - sentMs) / 3, renew);
   };
   const stream = createReopeningStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>({
     open: (call, out) => client.leaseKeepAlive(call, out),
@@ -83,14 +86,14 @@ export function renewLease(
     metadata: new Map(),
     opened: renew,
     message(response) {
-      if (response.ttl <= 0) return gone();
+      if (response.ttl <= 0) return gone(true);
       if (sentMs === undefined) return;
       stream.healthy();
       deadlineMs = sentMs + response.ttl * 1000;
       sentMs = undefined;
       if (isOver()) return gone();
       next?.cancel();
-      next = clock.after((response.ttl * 1000) / 3, renew);
+      next = clock.after((response.ttl * 1000 - leadMs) / 3, renew);
       listener.renewed(response);
     },
     lost: () => {
@@ -102,5 +105,5 @@ export function renewLease(
     if (isOver()) gone();
   });
   stream.open();
-  return { isOver, close };
+  return { isOver, deadlineMs: () => deadlineMs, close };
 }

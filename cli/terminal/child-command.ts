@@ -1,7 +1,8 @@
-// Adapter: runs a command for a verb (`watch … --`, `lock NAME …`) on the verb's own stdout and
+// Adapter: runs a command for a verb (`watch … --`) on the verb's own stdout and
 // stderr. Failures are reported in the words of Go's os/exec, which etcdctl's users know.
 
 import { spawn } from 'node:child_process';
+import type { JobExit } from '../../common/job/job.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 
 const killAfterMs = 5_000;
@@ -27,7 +28,7 @@ const signalNames: Readonly<Record<string, string>> = {
   SIGTERM: 'terminated',
 };
 
-export interface RunningCommand {
+interface RunningCommand {
   /** Undefined if the command could not be started. */
   readonly pid: number | undefined;
   readonly ended: Promise<CommandEnd>;
@@ -40,21 +41,13 @@ export function runCommand(command: readonly string[], env: CommandEnvironment):
 }
 
 /** `input` is the command's standard input; without it, that is empty. */
-export function startCommand(
-  [program = '', ...args]: readonly string[],
-  env: CommandEnvironment,
-  input = '',
-): RunningCommand {
+function startCommand([program = '', ...args]: readonly string[], env: CommandEnvironment, input = ''): RunningCommand {
   const child = spawn(program, args, { env, stdio: [input === '' ? 'ignore' : 'pipe', 'inherit', 'inherit'] });
   child.stdin?.on('error', () => {}); // the command does not have to read it
   child.stdin?.end(input);
   const ended = new Promise<CommandEnd>((resolve) => {
-    child.on('error', (error: NodeJS.ErrnoException) => resolve({ failure: notStarted(program, error), exitCode: 1 }));
-    child.on('exit', (code, signal) => {
-      if (code === 0) resolve({ failure: undefined, exitCode: 0 });
-      else if (signal === null) resolve({ failure: `exit status ${code}`, exitCode: code ?? 1 });
-      else resolve({ failure: `signal: ${signalNames[signal] ?? signal}`, exitCode: 255 });
-    });
+    child.on('error', (error: NodeJS.ErrnoException) => resolve(unstarted(program, error)));
+    child.on('exit', (code, signal) => resolve(commandEnd({ code, signal })));
   });
   return { pid: child.pid, ended, signal: (signal) => void child.kill(signal) };
 }
@@ -88,7 +81,18 @@ export async function runWithin(
   return { ...end, hasStarted: running.pid !== undefined };
 }
 
-function notStarted(program: string, error: NodeJS.ErrnoException): string {
+export function commandEnd({ code, signal }: JobExit): CommandEnd {
+  if (signal !== null) return { failure: `signal: ${signalNames[signal] ?? signal}`, exitCode: 255 };
+  return { failure: code === 0 ? undefined : `exit status ${code}`, exitCode: code ?? 1 };
+}
+
+type StartProblem = Pick<NodeJS.ErrnoException, 'code' | 'message'>;
+
+export function unstarted(program: string, error: StartProblem): CommandEnd {
+  return { failure: notStarted(program, error), exitCode: 1 };
+}
+
+function notStarted(program: string, error: StartProblem): string {
   const isPath = program.includes('/');
   if (error.code === 'ENOENT' && !isPath) return `exec: ${JSON.stringify(program)}: executable file not found in $PATH`;
   if (error.code === 'ENOENT') return `fork/exec ${program}: no such file or directory`;

@@ -49,6 +49,10 @@ function renewOnce(session: Session, id: bigint): Promise<LeaseKeepAliveResponse
 
 function renewUntilGone(session: Session, id: bigint): Promise<void> {
   return new Promise((resolve) => {
-    renewLease(session, { id }, { renewed: (response) => session.printer.leaseKeepAlive(response), gone: resolve });
+    renewLease(
+      session,
+      { id },
+      { renewed: (response) => session.printer.leaseKeepAlive(response), gone: () => resolve() },
+    );
   });
 }

@@ -5,29 +5,31 @@ import { parseEndpoint } from '../../common/client/endpoints/endpoint-address.ts
 import { noEndpointText } from '../../common/client/endpoints/endpoint-pool.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { defaultAgent } from '../../common/consul/own-agent.ts';
-import { signalMarked } from '../../common/host/marked-processes.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
-import { messageOf } from '../../common/runtime/error-text.ts';
 import { StartError } from '../../common/runtime/role.ts';
-import { polled, sleep, waitUntil } from '../../common/runtime/wait.ts';
+import { formatDuration } from '../../common/runtime/units.ts';
 import { takeConsulLock } from '../concurrency/consul-lock.ts';
 import { takeEtcdLock } from '../concurrency/etcd-lock.ts';
+import { holdMsMax } from '../concurrency/hold.ts';
 import type { JobLock, LockWish } from '../concurrency/job-lock.ts';
-import { badArgs, ExitError, exitCodes, failure, RemoteError } from '../exit-error.ts';
-import type { Session } from '../session.ts';
-import { type RunningCommand, startCommand } from '../terminal/child-command.ts';
+import { sessionTtlSeconds } from '../concurrency/lease-session.ts';
+import { runLocked } from '../concurrency/locked-job.ts';
+import { badArgs, exitCodes } from '../exit-error.ts';
 import { defineVerb, durationFlag, flag, type Invocation, textFlag } from '../verb.ts';
 
 const ttl = {
   kind: 'integer',
-  default: 10,
+  default: 15,
   section: 'Flags',
-  help: 'seconds until the lock of a dead holder is released',
+  help: 'seconds until the lock of a dead holder is released; three times --grace if that is longer',
 } as const;
 
 const options = {
   ttl,
-  grace: durationFlag('5s', 'time between SIGTERM and SIGKILL for a command that has lost its lock'),
+  grace: durationFlag(
+    '5s',
+    'time between SIGTERM and SIGKILL when COMMAND is stopped; by default at most a third of --ttl',
+  ),
   agent: textFlag(
     '',
     'ADDR',
@@ -43,7 +45,7 @@ const options = {
   hold: durationFlag(
     '0s',
     'keep the lock until this time has passed since COMMAND began, so that a job on many hosts runs once; implies --no-wait',
-    { maxMs: 86_400_000 },
+    { maxMs: holdMsMax },
   ),
 } as const;
 
@@ -53,7 +55,8 @@ export const lock = defineVerb({
   summary: 'holds a named lock until interrupted, or while a command runs',
   details: [
     'Prints its key once it holds the lock. COMMAND gets the key in ETCD_LOCK_KEY and the revision in ETCD_LOCK_REV, and its',
-    'exit code is returned. If the lock is lost, COMMAND is stopped, and the exit code is 75. A lock of the same NAME that is',
+    'exit code is returned. It reads the standard input, and all of its processes are stopped before the lock can pass on.',
+    'If the lock is lost, COMMAND is stopped, and the exit code is 75. A lock of the same NAME that is',
     "held by etcdctl or one of etcd's client libraries blocks this one, and the reverse. With --agent, it is the lock of",
     '"consul lock" instead. The two kinds do not block each other.',
   ].join('\n'),
@@ -65,10 +68,10 @@ export const lock = defineVerb({
     if (values.noWait && given.has('timeout')) throw badArgs('--no-wait cannot be combined with --timeout');
     if (values.hold > 0 && command.length === 0) throw badArgs('--hold needs a command');
     const waitMs = values.timeout ?? (values.noWait || values.hold > 0 ? 0 : Number.POSITIVE_INFINITY);
-    const held = await take(invocation, { name, ttlSeconds: values.ttl, waitMs });
+    const wish = { name, waitMs, holdMs: values.hold, ...timesOf(invocation, command.length > 0) };
+    const held = await take(invocation, wish);
     try {
-      if (command.length > 0)
-        return await holdForCommand({ session, held, name, graceMs: values.grace, holdMs: values.hold }, command);
+      if (command.length > 0) return await runLocked({ session, held, wish }, command);
       await held.holdUntilInterrupt();
       await held.unlock();
       return 0;
@@ -101,100 +104,17 @@ async function take({ given, session, values }: Invocation<typeof options>, wish
   }
 }
 
-interface CommandHold {
-  readonly session: Session;
-  readonly held: JobLock;
-  readonly name: string;
-  readonly graceMs: number;
-  readonly holdMs: number;
-}
-
-/** How often to check whether the stopped processes have ended. */
-const lookEveryMs = 50;
-
-/**
- * The command runs only while the lock is held: if the lock is lost, the command is stopped. A
- * command that ends when another client may already have the lock has not succeeded, whatever its
- * exit code.
- */
-async function holdForCommand(
-  { session, held, name, graceMs, holdMs }: CommandHold,
-  argv: readonly string[],
-): Promise<number> {
-  if (held.isLost()) throw failure('session expired');
-  const holdEndMs = session.uptimeMs() + holdMs;
-  const command = startCommand(argv, { ...session.env, ...held.variables });
-  session.relaySignals((signal) => command.signal(signal));
-  const hasEnded = await Promise.race([command.ended.then(() => true), held.lost.then(() => false)]);
-  if (held.isLost()) {
-    if (!hasEnded) session.out.complain(`the lock ${name} is lost: stopping the command`);
-    await stopCommand(command, { session, mark: held.mark, graceMs });
-    throw lockLost(name);
+/** The grace period is a part of the TTL, and the rest must last for renewals and a change of leader. */
+function timesOf(
+  { given, session, values }: Invocation<typeof options>,
+  hasJob: boolean,
+): Pick<LockWish, 'graceMs' | 'ttlSeconds'> {
+  const asked = values.ttl > 0 ? values.ttl : sessionTtlSeconds;
+  if (!hasJob) return { ttlSeconds: asked, graceMs: 0 };
+  const ttlSeconds = given.has('ttl') ? asked : Math.max(asked, Math.ceil((values.grace * 3) / 1000));
+  const graceMs = Math.min(values.grace, Math.floor((ttlSeconds * 1000) / (given.has('grace') ? 2 : 3)));
+  if (given.has('grace') && graceMs < values.grace) {
+    session.out.complain(`Warning: --grace is shortened to ${formatDuration(graceMs)}, which is half of --ttl`);
   }
-  const { failure: problem, exitCode } = await command.ended;
-  const unlocked = holdEndMs > session.uptimeMs() ? keepUntil(holdEndMs, { session, held, name }) : held.unlock();
-  if (problem === undefined) {
-    if (!(await unlocked)) throw lockLost(name);
-    return 0;
-  }
-  // Reports the command's failure; if the lock cannot be released now, it expires.
-  await unlocked.catch((error: Error) => holdMs > 0 && session.out.complain(`Warning: ${error.message}`));
-  throw new ExitError(exitCode, problem);
-}
-
-/** Outlasts a restart of the agent, or an election. */
-const keepPatienceMs = 30_000;
-const keepRetryMs = 500;
-
-async function keepUntil(
-  endMs: number,
-  { session, held, name }: Pick<CommandHold, 'held' | 'name' | 'session'>,
-): Promise<boolean> {
-  const { clock, uptimeMs } = session;
-  const lastMs = Math.min(endMs, uptimeMs() + keepPatienceMs);
-  const notKept = (reason: string): ExitError => {
-    const text = `the command has ended, but the lock ${name} could not be kept, so it may run again`;
-    return new RemoteError(exitCodes.error, `${text}: ${reason}`);
-  };
-  for (let isRetry = false; ; isRetry = true) {
-    const isKept = await held.unlockAfter(Math.max(1, endMs - uptimeMs())).catch((error: unknown) => {
-      if (uptimeMs() >= lastMs) throw notKept(messageOf(error));
-    });
-    // It was held when the command ended, so a later loss does not mean that the command has failed.
-    if (isKept === false && isRetry) throw notKept('it was lost while the agent or the cluster was away');
-    if (isKept !== undefined) return isKept;
-    await sleep(clock, keepRetryMs);
-  }
-}
-
-function lockLost(name: string): ExitError {
-  return new ExitError(exitCodes.lockLost, `the lock ${name} was lost before the command had ended`);
-}
-
-interface Stop {
-  readonly session: Session;
-  readonly mark: JobLock['mark'];
-  readonly graceMs: number;
-}
-
-/**
- * Sends SIGTERM to the command and to all processes that it has started, and SIGKILL to those that
- * are left after the grace period.
- */
-async function stopCommand(command: RunningCommand, { session, mark, graceMs }: Stop): Promise<void> {
-  const others = { ...mark, except: command.pid };
-  const signalAll = (signal: NodeJS.Signals): void => {
-    command.signal(signal);
-    signalMarked(others, signal);
-  };
-  signalAll('SIGTERM');
-  let hasEnded = false;
-  void command.ended.then(() => {
-    hasEnded = true;
-  });
-  const isMet = (): boolean => hasEnded && signalMarked(others, 0) === 0;
-  if (await waitUntil(session.clock, { isMet, changes: polled(session.clock, lookEveryMs), timeoutMs: graceMs }))
-    return;
-  signalAll('SIGKILL');
-  await command.ended;
+  return { ttlSeconds, graceMs };
 }

@@ -3,15 +3,14 @@
 // has ended. Unlike a separate process group, it leaves the command on the user's terminal. Works
 // on Linux only; on other systems nothing is found.
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { attempt } from '../runtime/attempt.ts';
+import { processIds } from './process-table.ts';
 
 export interface Mark {
   readonly name: string;
   /** Any, if it is missing. */
   readonly value?: string;
-  /** Excludes this process. */
-  readonly except?: number | undefined;
 }
 
 export interface MarkedProcess {
@@ -21,11 +20,10 @@ export interface MarkedProcess {
 }
 
 /** All processes that have the variable in their environment, except those of other users. */
-export function markedProcesses({ name, value, except }: Mark): readonly MarkedProcess[] {
+export function markedProcesses({ name, value }: Mark): readonly MarkedProcess[] {
   const mark = Buffer.from(value === undefined ? `\0${name}=` : `\0${name}=${value}\0`);
   const found: MarkedProcess[] = [];
   for (const pid of processIds()) {
-    if (pid === except) continue;
     try {
       const environment = Buffer.concat([Buffer.of(0), readFileSync(`/proc/${pid}/environ`)]);
       if (environment.includes(mark)) found.push({ pid, environment: environment.toString().split('\0') });
@@ -47,8 +45,4 @@ export function signalMarked(mark: Mark, signal: NodeJS.Signals | 0): number {
     if (attempt(() => process.kill(pid, signal))) signalled++;
   }
   return signalled;
-}
-
-function processIds(): number[] {
-  return attempt(() => readdirSync('/proc').map(Number).filter(Number.isInteger)) ?? [];
 }

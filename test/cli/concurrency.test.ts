@@ -150,8 +150,8 @@ const lost = 'Error: the lock door was lost before the command had ended\n';
 
 test('a command that loses its lock is stopped with all that it has started', async (t) => {
   const endpoint = await startCoreNode(t);
-  // The inner shell exits at once, so its child gets another parent. The outer shell ignores
-  // SIGTERM.
+  // The inner shell exits at once, so its child gets another parent. The next holder may begin at
+  // once, so nobody is asked to end.
   const command = `trap 'echo asked' TERM; sh -c 'exec sleep 1000 & echo $!'; while :; do sleep 0.05; done`;
   const flags = ['--grace', '300ms'];
   const verb = new VerbProcess(t, ['--endpoints', endpoint, 'lock', 'door', ...flags, '--', 'sh', '-c', command]);
@@ -161,13 +161,12 @@ test('a command that loses its lock is stopped with all that it has started', as
   const [key] = await keysOf(endpoint, 'door/');
   await runToEnd(['--endpoints', endpoint, 'lease', 'revoke', key!.slice('door/'.length)]);
   const { exitCode, stdout, stderr } = await verb.done;
-  t.deepEqual([exitCode, stdout], [75, `${orphan}\nasked\n`]);
-  // The shell may report that the stopped process was terminated.
-  t.is(stderr.replace('Terminated\n', ''), `the lock door is lost: stopping the command\n${lost}`);
+  t.deepEqual([exitCode, stdout], [75, `${orphan}\n`]);
+  t.is(stderr.replace('Killed\n', ''), `the lock door is lost: stopping the command\n${lost}`);
   t.true(!existsSync(`/proc/${orphan}/exe`) || readFileSync(`/proc/${orphan}/stat`, 'utf8').includes(') Z '));
 });
 
-test('a command that succeeds after its lock has run out is no success, though nobody could stop it', async (t) => {
+test('a command whose lock runs out while its wrapper is paused is no success', async (t) => {
   const endpoint = await startCoreNode(t);
   const file = join(temporaryDirectory(t), 'go-on');
   const command = `echo started; while [ ! -e ${file} ]; do sleep 0.05; done`;

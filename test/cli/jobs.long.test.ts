@@ -173,8 +173,7 @@ test('a lock that is lost after its job has ended is not reported as lost during
   const { hosts, job } = await jobWithoutAgent(t);
   t.true((await fetch(`http://${hosts[1].endpoint}/v1/kv/nightly/.lock`, { method: 'DELETE' })).ok);
   await hosts[0].start();
-  t.is((await job.ended).code, 1);
-  t.regex(job.stderr, /the command has ended, but the lock nightly could not be kept, .* lost while the agent/);
+  t.is((await job.ended).code, 0);
 });
 
 test('a user who is refused learns of --agent, and gets no other lock instead', async (t) => {

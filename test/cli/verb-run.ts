@@ -15,6 +15,7 @@ import type { SessionEnvironment } from '../../cli/session.ts';
 import { hostSettingsPath } from '../../cli/settings/host-settings.ts';
 import { networkClient } from '../../common/client/network-client.ts';
 import { readUserText } from '../../common/files/user-file.ts';
+import { startWatchedJob } from '../../common/job/watched-job.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
@@ -62,6 +63,7 @@ export function recordedEnvironment(options: VerbOptions = {}, input = new PassT
     },
     onInterrupt: (listener) => interrupts.push(listener),
     relaySignals: () => {},
+    startJob: (job) => startWatchedJob(job, process.env),
     uptimeMs: () => realClock.monotonicMs(),
     out: {
       write: (chunk) => chunks.push(Buffer.from(chunk as string)),

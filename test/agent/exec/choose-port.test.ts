@@ -1,31 +1,32 @@
 import test from 'ava';
-import { choosePort, reachability } from '../../../agent/exec/choose-port.ts';
+import { candidatePorts, reachability } from '../../../agent/exec/choose-port.ts';
 import { debuggerPorts, parseSocketTable } from '../../../agent/exec/listening-sockets.ts';
 
 const anyPortRange = [32_768, 60_999] as const;
 
 /** `0.0.0.0:80`; a `!` after it means a debugger. */
-function choice(places: string, wanted?: number, current?: number): string | undefined {
+function choice(places: string, wanted?: number): string | undefined {
   const sockets = places.split(' ').map((place) => {
     const [, address = '', port, mark] = /^(.*):(\d+)(!?)$/.exec(place) ?? [];
     return { address, port: Number(port), isDebugger: mark === '!' };
   });
-  const chosen = choosePort(sockets, { wanted, current, anyPortRange });
-  return chosen && `${chosen.port} ${chosen.addresses.join(' ')}`;
+  const found = candidatePorts(sockets, { wanted, anyPortRange });
+  return found.map(({ port, addresses }) => `${port} ${addresses.join(' ')}`).join(' or ') || undefined;
 }
 
-test('the port that clients can reach is chosen, not debuggers and channels between processes', (t) => {
+test('the ports that clients can reach count, not debuggers and channels between processes', (t) => {
   t.is(choice('0.0.0.0:8080'), '8080 0.0.0.0');
   t.is(choice('127.0.0.1:9229! :::3000'), '3000 ::');
   t.is(choice('127.0.0.1:9229!'), undefined);
   t.is(choice('127.0.0.1:41233'), undefined, 'a random port on loopback');
   t.is(choice(':::41233'), '41233 ::', 'a random port for everybody');
-  t.is(choice(':::41233 127.0.0.1:5173'), '5173 127.0.0.1');
+  t.is(choice(':::41233 127.0.0.1:5173'), '5173 127.0.0.1 or 41233 ::');
+  t.is(choice(':::5173 127.0.0.1:41233'), '5173 ::');
   t.is(choice('127.0.0.1:3000 0.0.0.0:9090'), '9090 0.0.0.0');
-  t.is(choice('0.0.0.0:9090 0.0.0.0:3000 :::3000'), '3000 0.0.0.0 ::');
+  t.is(choice('0.0.0.0:9090 0.0.0.0:3000 :::3000'), '3000 0.0.0.0 :: or 9090 0.0.0.0');
   t.is(choice('0.0.0.0:3000 0.0.0.0:9090', 9090), '9090 0.0.0.0', 'PORT says which');
   t.is(choice('127.0.0.1:41233', 41_233), '41233 127.0.0.1');
-  t.is(choice('0.0.0.0:3000 0.0.0.0:9090', undefined, 9090), '9090 0.0.0.0', 'no change without a reason');
+  t.is(choice('0.0.0.0:2112 :::41233'), '2112 0.0.0.0 or 41233 ::');
 });
 
 test('the registered address is one at which the process listens', (t) => {
