@@ -59,7 +59,7 @@ async function agreesWithBareServer(t: ExecutionContext, name: string, place: Pl
     const { status, body } = alone.get(`${request.method} ${request.url} ${await text(request)}`)!;
     response.writeHead(status).end(body, 'latin1');
   });
-  for (const steps of await fc.sample(sequences(requests), 6)) {
+  for (const steps of await fc.sample(sequences(requests), { numRuns: 8 })) {
     const [ours, bare] = [await converse(place, steps), await converse({ port }, steps)];
     t.is(bare.length, steps.length);
     t.deepEqual(ours.map(gist), bare.map(gist), name);
