@@ -4,9 +4,11 @@
 // Consul's: status 403, and texts that its client libraries look for.
 
 import type { IncomingMessage } from 'node:http';
+import type { TLSSocket } from 'node:tls';
 import type { HostAcls } from '../../access/acl/host-acls.ts';
-import { isFromThisHost, tokenIn, tokenRights } from '../../access/acl/operations-sight.ts';
+import { isForwarded, tokenIn, tokenRights } from '../../access/acl/operations-sight.ts';
 import { type Need, Rights } from '../../access/acl/rights.ts';
+import { isLoopback } from '../../common/config/host-port.ts';
 import { hiddenSecret } from '../../common/consul/consul-api.ts';
 import { socketUser } from '../../common/host/socket-user.ts';
 import { peerUser } from '../../common/port/listener/kernel-tcp.ts';
@@ -37,7 +39,7 @@ export interface ApiAccessOptions {
   readonly protection?: Pick<DemandedProtection, 'refusal'>;
 }
 
-export type ApiClient = Pick<IncomingMessage, 'headers' | 'socket'>;
+export type ApiClient = Pick<IncomingMessage, 'headers' | 'socket' | 'url'>;
 
 export class ApiAccess {
   readonly #options: ApiAccessOptions;
@@ -120,7 +122,8 @@ export class ApiAccess {
     if (secret !== undefined && tokens.current?.scopeOf(secret) === 'write') return true;
     if (secret !== undefined && acls?.isOn && acls.isCredential(secret))
       return this.callerOf(client, '').access.has(need);
-    if ('authorized' in socket && socket.authorized === true) return true;
+    if ((socket as Partial<TLSSocket>).authorized) return true;
+    if (isForwarded(client)) return false;
     const user = socket.remoteAddress === undefined ? peerUser(socket) : await socketUser(socket);
     return user !== undefined && (user === 0 || user === process.getuid?.());
   }
@@ -133,10 +136,13 @@ export class ApiAccess {
   #ownRefusal(right: AccessScope, client: ApiClient): string | undefined {
     const tokens = this.#options.tokens.current;
     if (tokens === undefined) {
-      if (!this.#options.isOpenPort || this.#ofClosedPorts.has(client.socket) || isFromThisHost(client))
-        return undefined;
+      const isNear =
+        !this.#options.isOpenPort ||
+        this.#ofClosedPorts.has(client.socket) ||
+        isLoopback(client.socket.remoteAddress ?? '');
+      if (isNear && !isRelayed(client)) return undefined;
       return (
-        'Permission denied: this agent has no tokens, so it answers only over loopback or a Unix socket; ' +
+        'Permission denied: this agent has no tokens, so it answers only over loopback or a Unix socket, and not through a reverse proxy; ' +
         'create one on its host with "rollcall token create FILE" and start the agent with --http-token-file FILE'
       );
     }
@@ -148,6 +154,13 @@ export class ApiAccess {
     if (scope === undefined) return 'ACL not found: this agent does not know the token';
     return right === 'read' || scope === 'write' ? undefined : 'Permission denied: this token may only read';
   }
+}
+
+/** Whether a reverse proxy without a certificate has passed the request on from another machine. */
+function isRelayed(client: ApiClient): boolean {
+  // Consul's clients name the address for `?near=_ip` in X-Forwarded-For.
+  const asksForNearest = /^\/v1\/query\/[^/?]+\/execute\?(.*&)?near=_ip(&|$)/.test(client.url ?? '');
+  return isForwarded(client) && !asksForNearest && !(client.socket as Partial<TLSSocket>).authorized;
 }
 
 export { tokenIn };
