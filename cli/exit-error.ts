@@ -13,6 +13,8 @@ export const exitCodes = {
   badFeature: 4,
   interrupted: 5,
   io: 6,
+  /** Nothing was found wrong, but not everything could be checked (EX_UNAVAILABLE of sysexits.h). */
+  unverified: 69,
   /** `lock` gave up waiting for another holder, and did not run its command. */
   lockHeld: 73,
   /** `lock NAME -- COMMAND` lost the lock while the command ran (EX_TEMPFAIL of sysexits.h). */

@@ -234,7 +234,8 @@ export function addDashboardRoutes(router: Routes, options: DashboardRoutesOptio
   router.get('/ui/data/drain', overview, (context) =>
     show(context, async (view, caller) => {
       const { service, slot } = context.query;
-      return (await drainProgressOf(readerOf(view, caller), { service: String(service), slot: String(slot) })) ?? null;
+      const instance = { service: String(service), slot: String(slot) };
+      return (await drainProgressOf(readerOf(view, caller), instance, options.clock.wallMs())) ?? null;
     }),
   );
   addFolderRoutes(router, { ...options, answer });

@@ -19,6 +19,7 @@ import { createdAt, isUnchanged, put, remove } from '../common/wire/api/txn.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import { bridgeProgress, concernedBridges } from '../registry/presence/bridge-progress.ts';
 import { confirmationSpreadMs, drainProgress } from '../registry/presence/drain-progress.ts';
+import { silentCallers } from '../registry/presence/silent-callers.ts';
 import {
   drainedKey,
   drainedPrefix,
@@ -32,6 +33,7 @@ import { parseInstanceValue } from '../registry/records/instances/instance-value
 import { noteOperation, withOptionalNote } from '../registry/records/journal/change-note.ts';
 import { instanceKey, parseInstance, servicePrefix } from '../registry/records/layouts/key-layout.ts';
 import { heldKey, holdRecords } from '../registry/records/leases/held-record.ts';
+import { datacenterNamesRecord, datacenterRecords } from '../registry/records/routing/datacenter-record.ts';
 import type { PageCaller } from './dashboard.ts';
 import type { DrainState, ServiceDetails } from './messages.ts';
 import { toChangeInstance } from './page-needs.ts';
@@ -115,15 +117,22 @@ export async function changeInstance(access: ActionAccess, action: InstanceActio
 export async function drainProgressOf(
   access: ActionAccess,
   { service, slot }: Pick<InstanceAction, 'service' | 'slot'>,
+  nowMs: number,
 ): Promise<DrainState | undefined> {
   const mark = await read(access, drainedKey(service, slot));
   if (mark === undefined) return undefined;
   const drain = { instances: [{ service, slot }], revision: mark.modRevision };
-  const { confirmed, missing, ttlSeconds, open } = await drainProgress(access.service, drain, access.call());
+  const { confirmed, missing, ttlSeconds, open, readers } = await drainProgress(access.service, drain, access.call());
+  const silent = (await silentCallers(access, { ...drain, readers, nowMs })).map((node) => `the silent host ${node}`);
   const busy = open.filter(({ requests }) => requests > 0).map(({ reader }) => `requests of ${reader}`);
   const bridges = await bridgeProgress(access, await concernedBridges(access, drain.instances), drain.instances);
   const inConsul = bridges.listings.map(({ id, node }) => `somebody to take ${id} on ${node} out of Consul`);
-  return { confirmed, missing: [...missing, ...busy, ...bridges.missing, ...inConsul], ttlSeconds };
+  const others = await datacenterRecords.revisions(access).then(
+    ({ size }) => size > 0,
+    async () => Boolean((await datacenterNamesRecord.get(access))?.record),
+  );
+  const waitedFor = [...missing, ...silent, ...busy, ...bridges.missing, ...inConsul];
+  return { confirmed, missing: waitedFor, ttlSeconds, ...(others && { hasOtherDatacenters: true }) };
 }
 
 /** Its own mark, those of its former keys, and those that cover it across a bridge. */

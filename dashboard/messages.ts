@@ -209,6 +209,8 @@ export interface DrainState {
   /** Names of DNS responders and proxies. */
   readonly missing: readonly string[];
   readonly ttlSeconds: number;
+  /** Their hosts may use the instance too, and are not asked. */
+  readonly hasOtherDatacenters?: true;
 }
 
 export interface DnsAnswer {

@@ -4,7 +4,6 @@
 // Meanwhile it says on stderr what it waits for.
 
 import { firstNames, printableLine } from '../../common/printable-text.ts';
-import { messageOf } from '../../common/runtime/error-text.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { type BridgeProgress, bridgeProgress, concernedBridges } from '../../registry/presence/bridge-progress.ts';
 import {
@@ -12,13 +11,13 @@ import {
   type Drain,
   type DrainProgress,
   directClientsText,
-  drainProgress,
 } from '../../registry/presence/drain-progress.ts';
-import type { DatacenterRecord } from '../../registry/records/routing/datacenter-record.ts';
-import { orExit } from '../exit-error.ts';
-import { type OpenSession, openRemote } from '../reads/remote-session.ts';
-import { readRoutingIfAllowed } from '../reads/routing-read.ts';
+import { datacenterNamesRecord } from '../../registry/records/routing/datacenter-record.ts';
+import { storeOf } from '../cluster-call.ts';
+import { ifAllowed, orExit } from '../exit-error.ts';
+import { ownDatacenter, readRoutingIfAllowed } from '../reads/routing-read.ts';
 import type { Session } from '../session.ts';
+import { SiteDrain, type SiteProgress } from './site-drain.ts';
 
 const pollMs = 200;
 const pollMaxMs = 2_000;
@@ -30,7 +29,7 @@ const namesMax = 5;
 /** A script may have begun the maintenance in Consul just before. */
 const listingPatienceMs = 1_000;
 
-export type Progress = DrainProgress & Pick<BridgeProgress, 'listings'>;
+export type Progress = SiteProgress & Pick<BridgeProgress, 'listings'>;
 
 /** `waiting`: connections whose clients wait for an answer, or keep sending. `connections`: the others, of which `unsure` may wait. */
 export type OpenKind = 'requests' | 'waiting' | 'unsure' | 'connections';
@@ -50,26 +49,35 @@ export interface Patience {
 }
 
 export async function awaitDrain(session: Session, drain: Drain, patience: Patience): Promise<Progress> {
-  const note = 'Note: if there are other datacenters, this user may not read them, and does not wait for their hosts';
-  const { datacenters } = (await readRoutingIfAllowed(session, () => session.out.complain(note))).table;
-  const remotes = Array.from(datacenters.values(), (record) => new RemoteDrain(session, record));
+  let isHidden = false;
+  const records = [...(await readRoutingIfAllowed(session, () => (isHidden = true))).table.datacenters.values()];
+  const hidden = isHidden ? (await ifAllowed(datacenterNamesRecord.get(storeOf(session))))?.record : undefined;
+  const home = records.length > 0 ? await ifAllowed(ownDatacenter(session)) : undefined;
+  const sites = [new SiteDrain(session), ...records.map((record) => new SiteDrain(session, { record, home }))];
   const access = { service: session.client, call: () => session.call() };
   const bridges = await orExit(concernedBridges(access, drain.instances));
-  for (const { node } of bridges.filter(({ reportsDrains }) => !reportsDrains)) {
-    session.out.complain(
-      `Warning: Consul may still return the instance: ${node} runs a release before 0.4, and does not tell`,
-    );
-  }
+  const unasked = [
+    ...(hidden ? [`this user may not read the other datacenters (${hidden})`] : []),
+    ...bridges.flatMap(({ node, reportsDrains }) =>
+      reportsDrains ? [] : `Consul may still return the instance: ${node} runs a release before 0.4, and does not tell`,
+    ),
+  ];
   const read = async (): Promise<Progress> => {
-    const own = orExit(drainProgress(session.client, drain, session.call()));
-    const readers = combinedProgress(await Promise.all([own, ...remotes.map((remote) => remote.progress(drain))]));
+    const parts = await orExit(Promise.all(sites.map((site) => site.progress(drain))));
+    const readers = combinedProgress(parts);
     const { listings, missing } = await orExit(bridgeProgress(access, bridges, drain.instances));
-    return { ...readers, missing: [...readers.missing, ...missing], listings };
+    return {
+      ...readers,
+      missing: [...readers.missing, ...missing],
+      listings,
+      silent: parts.flatMap(({ silent }) => silent),
+      unasked: drain.instances.length === 0 ? [] : [...unasked, ...parts.flatMap((part) => part.unasked)],
+    };
   };
   try {
     return await poll(session, read, patience);
   } finally {
-    await Promise.all(remotes.map((remote) => remote.close()));
+    await Promise.all(sites.map((site) => site.close()));
   }
 }
 
@@ -80,20 +88,25 @@ async function poll(
 ): Promise<Progress> {
   const beganMs = clock.monotonicMs();
   let confirmedAtMs: number | undefined;
+  let silentBefore = 0;
   let reported = { text: '', atMs: beganMs };
   for (;;) {
     const askedMs = clock.monotonicMs();
     const progress = await read();
-    const { missing, ttlSeconds } = progress;
+    const { missing, silent, ttlSeconds } = progress;
     const nowMs = clock.monotonicMs();
+    // A host that returns has given old answers until then.
+    if (missing.length > 0 || silent.length < silentBefore) confirmedAtMs = undefined;
     if (missing.length === 0) confirmedAtMs ??= nowMs;
+    silentBefore = silent.length;
     const isCached = confirmedAtMs !== undefined && nowMs < confirmedAtMs + 1000 * ttlSeconds;
     const requests = openText(progress, ...kinds);
     const mayChange = progress.listings.length > 0 && nowMs < beganMs + listingPatienceMs;
-    const isDone = missing.length === 0 && requests === '' && !mayChange;
+    const isDone = missing.length + silent.length === 0 && requests === '' && !mayChange;
     if (!isCached && (nowMs >= beganMs + timeoutMs || isDone)) return progress;
     const reasons = [
       missing.length > 0 ? `the confirmation of ${listed(missing)}` : '',
+      silent.length > 0 ? `the return of ${listed(silent)}` : '',
       requests,
       isCached ? `DNS answers to expire (${ttlSeconds} s)` : '',
     ];
@@ -128,49 +141,4 @@ export function unreportedText({ open }: DrainProgress): string {
 
 function listed(names: readonly string[]): string {
   return printableLine(firstNames(names, namesMax));
-}
-
-const nothing: DrainProgress = { confirmed: 0, unable: 0, missing: [], ttlSeconds: 0, open: [] };
-
-/**
- * How far the other datacenters are with a drain in this one. Their hosts may use our instances, and say so in their
- * own clusters. A datacenter that cannot be read at the start is named, and not waited for: otherwise no drain could
- * end while a site is down.
- */
-class RemoteDrain {
-  readonly #session: Session;
-  readonly #record: DatacenterRecord;
-  #remote: OpenSession | undefined;
-  #state: 'unread' | 'read' | 'given up' = 'unread';
-
-  constructor(session: Session, record: DatacenterRecord) {
-    this.#session = session;
-    this.#record = record;
-  }
-
-  /** Never rejects. */
-  async progress(drain: Drain): Promise<DrainProgress> {
-    const { client, out } = this.#session;
-    const { name } = this.#record;
-    if (this.#state === 'given up') return nothing;
-    try {
-      this.#remote ??= openRemote(this.#session, this.#record);
-      const readers = { name, service: this.#remote.client, clusterId: client.clusterId?.toString(16) ?? '' };
-      const progress = await drainProgress(client, drain, this.#remote.call(), readers);
-      if (this.#state === 'unread' && progress.unable > 0) {
-        out.complain(`Warning: not waiting for the hosts in ${name} that run a release before 0.3`);
-      }
-      this.#state = 'read';
-      return progress;
-    } catch (error) {
-      if (this.#state === 'read') return { ...nothing, missing: [`the datacenter ${name}`] };
-      this.#state = 'given up';
-      out.complain(`Warning: not waiting for ${name}, which cannot be read from here: ${messageOf(error)}`);
-      return nothing;
-    }
-  }
-
-  async close(): Promise<void> {
-    await this.#remote?.close();
-  }
 }

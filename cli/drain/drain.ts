@@ -5,7 +5,6 @@ import { printableLine } from '../../common/printable-text.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { shellWord } from '../../common/shell-word.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
-import type { BridgeProgress } from '../../registry/presence/bridge-progress.ts';
 import {
   covers,
   type DrainMark,
@@ -19,9 +18,7 @@ import { type Instance, isServing } from '../../registry/records/instances/insta
 import { isStoppedInConsul, whyStaysOut } from '../../registry/records/instances/verdict.ts';
 import { idOfSlot, nodeOfSlot } from '../../registry/records/layouts/instance-slot.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
-import { isSyncNode } from '../../registry/records/names/node-name.ts';
 import { isHiddenBy } from '../../registry/records/routing/split.ts';
-import { serversService } from '../../registry/records/sync/consul-bridge.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { readShutOutHosts, shutOutText } from '../reads/admission-read.ts';
 import { readJournalIfPossible } from '../reads/journal-read.ts';
@@ -33,6 +30,7 @@ import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, durationFlag, flag } from '../verb.ts';
 import { type MarkChange, type Marked, markDrained, markNode, readMarks, readNodeMark } from './drain-marks.ts';
+import { refuseUnfinished, unverifiedError } from './drain-verdict.ts';
 import { awaitDrain, type OpenKind, openText, unreportedText } from './drain-wait.ts';
 
 const options = {
@@ -50,8 +48,8 @@ const details =
   'older answers has passed, and no client of a proxy sends anything there or waits for an answer, in any protocol.\n' +
   'After --timeout, it names what is missing and exits with 1. Idle connections stay, unless --connections waits for them.\n' +
   'It waits for xDS clients, Traefik and "service resolve --watch" too, and names those whose requests it cannot see.\n' +
-  'It also waits for the other datacenters, and names those that it cannot read. During a move from Consul, it exits\n' +
-  'with 1 while Consul returns the instance, and says how to end that.\n';
+  'It exits with 69 if it cannot ask everybody: a silent host has used the service, or another datacenter cannot be\n' +
+  'read. During a move from Consul, it exits with 1 while Consul returns the instance, and says how to end that.\n';
 
 export const serviceDrain = defineVerb({
   name: 'service drain',
@@ -279,31 +277,7 @@ async function drain(session: Session, instances: readonly Marked[], request: Dr
   // They are given all the time that there is, but may as well be idle, so they do not fail the drain.
   const awaited = kinds.at(-1) === 'waiting' ? [...kinds, 'unsure' as const] : kinds;
   const progress = await awaitDrain(session, { instances, revision }, { timeoutMs: timeout, kinds: awaited });
-  const { confirmed: count, missing } = progress;
-  if (missing.length > 0) {
-    const rest = 'the drain stays in force, and the same command waits again; restart what does not answer';
-    const gone = missing.find(isSyncNode);
-    const advice =
-      gone === undefined
-        ? ''
-        : `; "rollcall doctor" says what keeps the bridge; if Consul is gone for good: rollcall node forget ${gone}`;
-    throw new ExitError(
-      exitCodes.error,
-      `not confirmed by ${missing.join(', ')}: clients may still get ${what}; ${rest}${advice}`,
-    );
-  }
-  const requests = openText(progress, ...kinds);
-  if (requests !== '') {
-    const rest = 'the drain stays in force, and the same command waits again';
-    const isDoubtful = kinds.at(-1) === 'waiting' && openText(progress, 'waiting') !== '';
-    const advice = isDoubtful ? `; ${busyAdvice}` : '';
-    throw new ExitError(exitCodes.error, `still in progress: ${requests}; ${rest}${advice}`);
-  }
-  if (progress.listings.length > 0) {
-    for (const line of listingLines(progress.listings)) session.out.complain(line);
-    const rest = 'the drain stays in force here; take it out there, and run the same command again';
-    throw new ExitError(exitCodes.error, `Consul's clients still get ${what}; ${rest}`);
-  }
+  refuseUnfinished(session, progress, what, kinds);
   await request.verify?.();
   await reviewRest(session, instances);
   const ofKubernetes = kubernetesLine(instances.filter((it) => 'id' in it));
@@ -313,33 +287,17 @@ async function drain(session: Session, instances: readonly Marked[], request: Dr
     const advice = 'no new ones are sent, so let the instance finish its requests when you stop it';
     session.out.complain(`Warning: cannot vouch for ${unreported}, whose open requests cannot be counted; ${advice}`);
   }
-  const readers = count === 1 ? '1 DNS responder or proxy has' : `${count} DNS responders and proxies have`;
-  session.out.write(`drained ${what}: ${readers} confirmed it\n`, {
-    isDrained: true,
-    instances: namesOf(instances),
-    confirmed: count,
-  });
+  const { confirmed, silent, unasked } = progress;
+  const fields = { isDrained: true, instances: namesOf(instances), confirmed };
+  const unverified = unverifiedError(progress, what);
+  if (unverified !== undefined) {
+    if (session.printer.format === 'json') session.out.write(`${JSON.stringify({ ...fields, silent, unasked })}\n`);
+    throw unverified;
+  }
+  const readers = confirmed === 1 ? '1 DNS responder or proxy has' : `${confirmed} DNS responders and proxies have`;
+  session.out.write(`drained ${what}: ${readers} confirmed it\n`, fields);
   const connections = openText(progress, 'waiting', 'connections');
   if (connections !== '') session.out.write(`still open: ${connections}\n`);
-}
-
-const busyAdvice =
-  'the client of a busy connection keeps sending or waits for an answer, and only the protocols http and grpc let a proxy ' +
-  'move its requests; make the client reconnect, or use --requests-only if it may lose the connection';
-
-const linesMax = 20;
-
-/** What a drain says about the other registries that still return an instance, and what to do. */
-function listingLines(listings: BridgeProgress['listings']): readonly string[] {
-  const lines = listings.map(({ by, id, node, service }) => {
-    const advice = {
-      agent: `run on that host: consul maint -enable${id === serversService ? '' : ` -service ${shellWord(id)}`}`,
-      catalog: "make one of its checks critical in Consul's catalog, or deregister it there",
-      bridge: 'a bridge has exported it; run that bridge with --export, or remove its exports',
-    }[by];
-    return printableLine(`Consul returns ${service}/${id} on its node ${node}; ${advice}`);
-  });
-  return lines.length > linesMax ? [...lines.slice(0, linesMax), `and ${lines.length - linesMax} more`] : lines;
 }
 
 /** A pod leaves its Service before it is stopped, so its drain need not wait for that. */

@@ -2,7 +2,7 @@
 
 import { firstNames } from '../../common/printable-text.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { type DirectKind, directKinds } from '../../registry/records/reports/usage-record.ts';
+import { type DirectKind, directKinds, isScraper } from '../../registry/records/reports/usage-record.ts';
 import type { AppliedRule } from '../../registry/records/routing/applied-rule.ts';
 import { UsageIndex } from '../../registry/usage/callers.ts';
 import { readUsageIfAllowed } from '../reads/usage-read.ts';
@@ -60,8 +60,7 @@ export function unreachedNotes(
 /** A sentence that names the programs whose lists of the service have every instance; none if there are none. */
 export function splitIgnorerNotes(index: UsageIndex | undefined, service: string): string[] {
   const readers = (index?.callers(service) ?? []).filter(({ ignoresSplit }) => ignoresSplit);
-  // Prometheus reads everything to scrape it, and sends no traffic.
-  const scanners = (index?.scanners() ?? []).filter(({ isInUse, program }) => isInUse && !/^prometheus/i.test(program));
+  const scanners = (index?.scanners() ?? []).filter(({ isInUse, program }) => isInUse && !isScraper(program));
   const names = new Set([
     ...readers.map(({ caller, host }) => `${caller?.service ?? 'a program'} on ${host}`),
     ...scanners.map(({ host, program }) => `${program} on ${host} (reads all services)`),

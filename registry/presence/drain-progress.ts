@@ -13,8 +13,10 @@ import {
   type OpenTraffic,
   type ReaderRecord,
   type ReadPosition,
+  readerOfName,
   readerRecords,
 } from '../records/reports/reader-record.ts';
+import type { Reporter } from '../records/reports/usage-keys.ts';
 
 /** So many readers may confirm at the same time. */
 const promptReadersMax = 100;
@@ -26,12 +28,17 @@ export interface DrainProgress {
   readonly confirmed: number;
   /** The names of the others, such as `dns on host-a`. */
   readonly missing: readonly string[];
-  /** How many readers in another datacenter are of a release that does not say what it uses here. */
-  readonly unable: number;
   /** How long clients may go on using an answer. */
   readonly ttlSeconds: number;
   /** What each proxy, and the direct clients of each reader, have at each of the instances. */
   readonly open: readonly (OpenTraffic & { readonly reader: string })[];
+}
+
+export interface ClusterProgress extends DrainProgress {
+  /** How many readers in another datacenter are of a release that does not say what it uses here. */
+  readonly unable: number;
+  /** All that have a record in that cluster, whatever they follow. */
+  readonly readers: readonly Reporter[];
 }
 
 export interface Drain {
@@ -75,7 +82,7 @@ export async function drainProgress(
   { instances, revision }: Drain,
   call: Call,
   remote?: RemoteReaders,
-): Promise<DrainProgress> {
+): Promise<ClusterProgress> {
   const { kvs } = await (remote?.service ?? service).range(RangeRequest.create(readerRecords.range), call);
   const records = kvs.flatMap(({ value }) => readerRecords.parse(value) ?? []);
   const names = [...new Set(instances.map((instance) => instance.service))];
@@ -113,6 +120,7 @@ export async function drainProgress(
     confirmed: readers.length - behind.length,
     missing: missing.sort(),
     unable: remote === undefined ? 0 : records.filter(({ remotes }) => remotes === undefined).length,
+    readers: kvs.map(({ key }) => readerOfName(readerRecords.nameOf(key))),
     ttlSeconds: Math.max(0, ...readers.map(({ ttlSeconds }) => ttlSeconds)),
   };
 }
@@ -133,7 +141,6 @@ function readersOfUs({ name, remotes = [], ttlSeconds }: ReaderRecord, remote: R
 export function combinedProgress(parts: readonly DrainProgress[]): DrainProgress {
   return {
     confirmed: parts.reduce((sum, { confirmed }) => sum + confirmed, 0),
-    unable: parts.reduce((sum, { unable }) => sum + unable, 0),
     missing: parts.flatMap(({ missing }) => missing),
     ttlSeconds: Math.max(0, ...parts.map(({ ttlSeconds }) => ttlSeconds)),
     open: parts.flatMap(({ open }) => open),

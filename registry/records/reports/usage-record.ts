@@ -99,6 +99,11 @@ export function demandKey({
   return `${spelling}\n${direct ?? how}\n${ignoresSplit}\n${datacenter}\n${fallbacks}\n${caller?.service}\n${caller?.evidence}\n${alias}\n${tag}`;
 }
 
+/** Whether this reader of everything only scrapes the instances, and sends them no traffic. */
+export function isScraper(program: string): boolean {
+  return /^prometheus/i.test(program);
+}
+
 /** The latest time at which the process can have run, if it no longer renews its record. */
 export function coveredUntilMs({ isStopped, writtenMs }: UsageRecord): number {
   return isStopped ? writtenMs : writtenMs + usageRenewalMs;
