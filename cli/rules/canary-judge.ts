@@ -21,14 +21,19 @@ const requestsMin = 30;
 export interface Counts {
   readonly requests: number;
   readonly failed: number;
+  /** The part of `requests` that were connections, whose error statuses nobody sees. Default: 0. */
+  readonly unseen?: number;
 }
 
 /** By the tag of each part of the split. */
 export type PartCounts = ReadonlyMap<string, Counts>;
 
 export interface Judgement {
-  /** `uncompared`: only the tag had traffic. `all-fail`: most requests fail, but also at the rest. */
-  readonly outcome: 'failed' | 'passed' | 'too-little-traffic' | 'uncompared' | 'all-fail';
+  /**
+   * Only `passed` approves the tag. `uncompared`: only the tag had traffic, and it had errors. `all-fail`: most
+   * requests fail, but also at the rest. `no-statuses`: its traffic was mostly connections.
+   */
+  readonly outcome: 'failed' | 'passed' | 'too-little-traffic' | 'no-statuses' | 'uncompared' | 'all-fail';
   readonly tag: string;
   readonly text: string;
 }
@@ -48,7 +53,7 @@ interface Sample {
 export const noCounts: Counts = { requests: 0, failed: 0 };
 
 export function added(a: Counts, b: Counts): Counts {
-  return { requests: a.requests + b.requests, failed: a.failed + b.failed };
+  return { requests: a.requests + b.requests, failed: a.failed + b.failed, unseen: (a.unseen ?? 0) + (b.unseen ?? 0) };
 }
 
 /** The tags whose share was raised, or else those with a share, or else the remainder. */
@@ -96,18 +101,31 @@ export class CanaryJudge {
   /** One judgement for each tag, when the time is over and no look has found a failure. */
   conclude(): Judgement[] {
     return this.#tags.map((tag) => {
-      const sample = sampleOf([this.#whole], tag);
+      const whole = sampleOf([this.#whole], tag);
+      const { requests, unseen = 0 } = whole.own;
+      if (requests >= requestsMin && requests - unseen < requestsMin) {
+        const text = `${partName(tag)}: no error statuses can be seen in ${unseen} of ${requests} requests or connections`;
+        return { outcome: 'no-statuses', tag, text };
+      }
+      const sample = { tag, own: withoutUnseen(whole.own), rest: withoutUnseen(whole.rest) };
       const { own, rest } = sample;
       const isOpen = own.requests < requestsMin || (rest.requests >= requestsMin && isSuspect(sample));
       if (isOpen) return judgement('too-little-traffic', sample, 'too little traffic to judge');
       if (rest.requests < requestsMin && !mostlyFails(rest)) {
         if (mostlyFails(own)) return judgement('failed', sample, 'most requests fail');
+        // It would pass against any rest.
+        if (own.failed < excessMin.whole * own.requests) return judgement('passed', sample, 'hardly any errors');
         return judgement('uncompared', sample, 'too little other traffic to compare with');
       }
       if (mostlyFails(own)) return judgement('all-fail', sample, 'most requests fail, but the rest fails too');
       return judgement('passed', sample, 'not clearly more errors than the rest');
     });
   }
+}
+
+/** A connection that has not failed may have carried any number of errors, so it must not dilute the others. */
+function withoutUnseen({ failed, requests, unseen = 0 }: Counts): Counts {
+  return { requests: Math.max(failed, requests - unseen), failed };
 }
 
 function sampleOf(looks: readonly PartCounts[], tag: string): Sample {

@@ -1,4 +1,4 @@
-// Puts the earlier split back after a new one has failed, unless somebody else has changed it since.
+// Puts the earlier split back after a new one was not approved, unless somebody else has changed it since.
 
 import { isDenied } from '../../common/client/is-denied.ts';
 import { backoffMs } from '../../common/runtime/backoff.ts';
@@ -6,8 +6,10 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { shellWord } from '../../common/shell-word.ts';
 import { ApiError } from '../../common/wire/api/status.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
 import type { RulesChange, ServiceRules } from '../../registry/records/routing/service-rules.ts';
-import { noSplit, splitText } from '../../registry/records/routing/split.ts';
+import { noSplit, type Split, splitProblem, splitText } from '../../registry/records/routing/split.ts';
+import { emptiedServices, tagOf } from '../../registry/resolve/split-parts.ts';
 import type { Session } from '../session.ts';
 import { changeRules } from './rules-record.ts';
 
@@ -25,7 +27,37 @@ export interface Ending {
   readonly text: string;
 }
 
-/** Tries again while the cluster is away, until the signal is aborted. Never rejects. */
+export interface RollbackFacts {
+  /** The split that applied before, which may be that of `*`. */
+  readonly earlier: Split;
+  readonly split: Split;
+  /** Those whose share was raised. */
+  readonly tags: readonly string[];
+  readonly instances: readonly Instance[];
+  readonly failedTag: string | undefined;
+}
+
+/**
+ * The earlier split, with a share of zero for each new tag that it would balance like other instances. Undefined if
+ * there is no such tag.
+ */
+export function splitWithoutCanaries(facts: RollbackFacts): Split | undefined {
+  const { earlier, failedTag, instances, split, tags } = facts;
+  const unlisted = instances.filter((it) => tagOf(it, earlier) === '');
+  const fresh = split.filter(({ tag }) => tags.includes(tag) && unlisted.some((it) => tagOf(it, split) === tag));
+  const hiding = (shares: Split): Split => [...earlier, ...shares.map(({ tag }) => ({ tag, percent: 0 }))];
+  const isUsable = (shares: Split): boolean =>
+    shares.length > 0 &&
+    splitProblem(hiding(shares)) === undefined &&
+    emptiedServices(hiding(shares), instances).length === 0;
+  // `stable=90 canary=10` names the present version too, which has the largest share.
+  const largest = Math.max(...fresh.map(({ percent }) => percent));
+  const lesser = fresh.filter(({ percent }) => percent < largest);
+  const hidden = [fresh, fresh.filter(({ tag }) => tag === failedTag), lesser].find(isUsable);
+  return hidden && hiding(hidden);
+}
+
+/** Puts `change.before` back. Tries again while the cluster is away, until the signal is aborted. Never rejects. */
 export async function rollBack(
   session: Session,
   change: SplitChange,
@@ -54,7 +86,7 @@ async function restore(session: Session, { after, before, name }: SplitChange, w
   );
   // This also holds if an earlier attempt has lost only its response.
   if (!hasSameSplit(now, before)) return { isRolledBack: false, text: replacedText(now) };
-  return { isRolledBack: true, text: `rolled back: ${name} has ${splitWords(before)} again` };
+  return { isRolledBack: true, text: `rolled back: ${name} has ${splitWords(before)}` };
 }
 
 /** Whether a failed call to the cluster may succeed later. */

@@ -5,6 +5,7 @@ import { type Instance, isServing } from '../../registry/records/instances/insta
 import { type ReportedInstance, reportedKey } from '../../registry/records/reports/proxy-reports.ts';
 import type { Split } from '../../registry/records/routing/split.ts';
 import { partName, tagOf, wantedShares } from '../../registry/resolve/split-parts.ts';
+import type { TrafficRow } from '../../registry/usage/traffic-sum.ts';
 import { added, CanaryJudge, type Counts, type Judgement, type JudgeOptions, noCounts } from './canary-judge.ts';
 
 export interface TrialOptions extends JudgeOptions {
@@ -16,7 +17,7 @@ export interface TrialOptions extends JudgeOptions {
 export interface Observation {
   readonly instances: readonly Instance[];
   /** Since the watch began. */
-  readonly traffic: readonly ReportedInstance[];
+  readonly traffic: readonly (ReportedInstance & Pick<TrafficRow, 'inspected'>)[];
   /** By `reportedKey`. Proxies send them nothing, so they have no errors to count. */
   readonly frozen: ReadonlySet<string>;
 }
@@ -26,7 +27,7 @@ export class SplitTrial {
   readonly #judge: CanaryJudge;
   /** By `reportedKey`, at the last look. Reports may name an instance that has just gone. */
   #instances: ReadonlyMap<string, Instance>;
-  #counted: ReadonlyMap<string, Counts> = new Map();
+  #counted: ReadonlyMap<string, Observation['traffic'][number]> = new Map();
 
   constructor(options: TrialOptions) {
     this.#options = options;
@@ -63,11 +64,15 @@ export class SplitTrial {
 
   #newCounts({ instances, traffic }: Observation): Map<string, Counts> {
     const [present, counts] = [byKey(instances), new Map<string, Counts>()];
-    for (const [key, { failed, requests }] of byKey(traffic)) {
+    for (const [key, { failed, inspected, requests }] of byKey(traffic)) {
       const instance = present.get(key) ?? this.#instances.get(key);
       if (instance === undefined) continue;
-      const [tag, known] = [tagOf(instance, this.#options.split), this.#counted.get(key) ?? noCounts];
-      const more = { requests: requests - known.requests, failed: failed - known.failed };
+      const [tag, known] = [
+        tagOf(instance, this.#options.split),
+        this.#counted.get(key) ?? { ...noCounts, inspected: 0 },
+      ];
+      const unseen = requests - inspected - (known.requests - known.inspected);
+      const more = { requests: requests - known.requests, failed: failed - known.failed, unseen };
       counts.set(tag, added(counts.get(tag) ?? noCounts, more));
     }
     return counts;

@@ -12,10 +12,10 @@ import { usageRecords } from '../../registry/records/reports/usage-record.ts';
 import { everyService, policyName } from '../../registry/records/routing/routing-keys.ts';
 import { noRules } from '../../registry/records/routing/service-rules.ts';
 import { noSplit, type Split } from '../../registry/records/routing/split.ts';
-import { emptiedServices, partName, tagOf, wantedShares } from '../../registry/resolve/split-parts.ts';
+import { emptiedServices, partName, wantedShares } from '../../registry/resolve/split-parts.ts';
 import { trafficHosts } from '../../registry/usage/cluster-usage.ts';
 import { TrafficLook } from '../../registry/usage/traffic-look.ts';
-import { ExitError, exitCodes } from '../exit-error.ts';
+import { ExitError, exitCodes, ifAllowed } from '../exit-error.ts';
 import { readAnySpelling } from '../reads/all-layouts.ts';
 import { pagesOf } from '../reads/registry-read.ts';
 import { readTroubles, readUsage } from '../reads/usage-read.ts';
@@ -32,6 +32,7 @@ import {
   replacedText,
   rollBack,
   type SplitChange,
+  splitWithoutCanaries,
   staysText,
 } from './split-rollback.ts';
 import { SplitTrial } from './split-trial.ts';
@@ -61,9 +62,11 @@ interface Result {
   readonly judgements: readonly Judgement[];
   /** At the end. */
   readonly instances: readonly Instance[];
+  /** Why the watch was blind at its end. */
+  readonly problem?: string;
 }
 
-/** Rejects with an ExitError unless the split has stayed for the whole time without failing. */
+/** Rejects with an ExitError unless the split has stayed for the whole time, and every watched tag has passed. */
 export function watchSplit(session: Session, options: WatchOptions): Promise<void> {
   const { forMs, service, split } = options;
   const name = policyName(service);
@@ -71,7 +74,7 @@ export function watchSplit(session: Session, options: WatchOptions): Promise<voi
   const { signal } = interruption;
   session.onInterrupt(() => interruption.abort());
   return withConfirmedLook(session, name, async (look) => {
-    const common = await readOwnRules(session, everyService).catch(() => noRules);
+    const common = (await ifAllowed(readOwnRules(session, everyService))) ?? noRules;
     if ([...wantedShares(split, options.instances).values()].includes(1)) {
       session.out.complain('no other tag will have traffic to compare with, so measuring the present errors first');
       await sleep(session.clock, Math.min(forMs, baselineLooks * look.periodMs), signal);
@@ -83,9 +86,10 @@ export function watchSplit(session: Session, options: WatchOptions): Promise<voi
     const tags = watchedTags({ before: earlier, after: split });
     const watch = { ...options, change: { name, ...change }, earlier, tags, look, signal };
     session.out.complain(`watching ${tags.map(partName).join(', ')} for ${formatDuration(forMs)}`);
-    for (const note of rollbackNotes(watch)) session.out.complain(`Note: ${note}`);
+    if (hasSameSplit(change.before, change.after))
+      session.out.complain('Note: the split is as before, so there is nothing to roll back to');
     if (!speaksHttp({ instances: options.instances, protocol: change.after.protocol ?? common.protocol })) {
-      const blind = 'a connection to a virtual name counts as one request, and its error statuses are not seen';
+      const blind = 'the error statuses on routes and virtual names are not seen, so that traffic cannot approve a tag';
       const advice = `if ${name} speaks HTTP, run "rollcall service rules set ${name} --protocol http"`;
       session.out.complain(`Warning: without the protocol http or grpc, ${blind}; ${advice}`);
     }
@@ -95,15 +99,6 @@ export function watchSplit(session: Session, options: WatchOptions): Promise<voi
     }
     await finish(session, watch, await follow(session, watch));
   });
-}
-
-/** Says if a rollback would not take a failing tag out. */
-function rollbackNotes({ change, earlier, instances, split, tags }: Watch): string[] {
-  if (hasSameSplit(change.before, change.after)) return ['the split is as before, so there is nothing to roll back to'];
-  const unlisted = new Set(instances.filter((it) => tagOf(it, earlier) === '').map((it) => tagOf(it, split)));
-  return tags
-    .filter((tag) => tag !== '' && unlisted.has(tag))
-    .map((tag) => `after a rollback, ${tag} is balanced like other instances; only an earlier ${tag}=0 would hide it`);
 }
 
 async function follow(session: Session, watch: Watch): Promise<Result> {
@@ -132,7 +127,7 @@ async function follow(session: Session, watch: Watch): Promise<Result> {
     if (problem !== undefined && !wasBlind) out.complain(`Warning: cannot watch at the moment: ${problem}`);
   }
   if (problem === undefined) return { judgements: trial.conclude(), instances };
-  throw new ExitError(exitCodes.error, `could not watch to the end: ${problem}; ${staysText(change)}`);
+  return { judgements: [], instances, problem: `could not watch to the end: ${problem}` };
 }
 
 /** Rejects, without a cause, if the split is no longer ours. */
@@ -150,21 +145,28 @@ async function readFrozen(session: Session, instances: readonly Instance[]): Pro
   return new Set(avoided.filter(({ kind }) => kind === 'frozen').map(reportedKey));
 }
 
-async function finish(session: Session, watch: Watch, { instances, judgements }: Result): Promise<void> {
+async function finish(session: Session, watch: Watch, { instances, judgements, problem }: Result): Promise<void> {
   const { change, earlier, signal, split } = watch;
   const { out, printer } = session;
   const failure = judgements.find(({ outcome }) => outcome === 'failed');
+  const doubt = problem ?? judgements.find(({ outcome }) => outcome !== 'passed')?.text;
+  const objection = failure?.text ?? (doubt && `no verdict: ${doubt}`);
   let ending: Ending = { isRolledBack: false, text: staysText(change) };
-  if (failure !== undefined && !hasSameSplit(change.before, change.after)) {
+  if (objection !== undefined && !hasSameSplit(change.before, change.after)) {
     const isHarmful = emptiedServices(earlier, instances).length > emptiedServices(split, instances).length;
+    // A canary that has gone may come back.
+    const gone = watch.instances.filter(({ slot }) => !instances.some((it) => it.slot === slot));
+    const known = [...instances, ...gone.map((it) => ({ ...it, status: 'critical' as const }))];
+    const hiding = splitWithoutCanaries({ ...watch, instances: known, failedTag: failure?.tag });
+    const before = hiding === undefined ? change.before : { split: hiding };
     ending = isHarmful
       ? { ...ending, text: `the earlier split would hide every available instance, so ${ending.text}` }
-      : await rollBack(session, change, failure.text, signal);
+      : await rollBack(session, { ...change, before }, objection, signal);
   }
   if (printer.format === 'json') {
     out.write(`${JSON.stringify({ service: change.name, judgements, isRolledBack: ending.isRolledBack })}\n`);
-  } else if (failure === undefined) out.write([...judgements, ending].map(({ text }) => `${text}\n`).join(''));
-  if (failure !== undefined) throw new ExitError(exitCodes.error, `${failure.text}; ${ending.text}`);
+  } else if (objection === undefined) out.write([...judgements, ending].map(({ text }) => `${text}\n`).join(''));
+  if (objection !== undefined) throw new ExitError(exitCodes.error, `${objection}; ${ending.text}`);
 }
 
 /** For the look to reach the proxies. */

@@ -32,7 +32,7 @@ export const serviceSplit = defineVerb({
       minMs: 1_000,
       maxMs: 86_400_000,
       section: 'Flags',
-      help: 'follow the proxied traffic for this time; if a tag whose share was raised fails, put the earlier split back and exit with 1',
+      help: 'follow the proxied traffic for this time; unless every tag whose share was raised passes, put the earlier split back and exit with 1',
     },
   },
   onlyReads: ({ args, given }) => args.length === 1 && !given.has('remove'),

@@ -148,7 +148,7 @@ type Row = TrafficRow & Pick<Instance, 'tags'> & { readonly status?: Instance['s
 function rowsOf(instances: readonly Instance[], traffic: Traffic, { farTags }: Division): Row[] {
   const rows = new Map<string, Row>();
   for (const { id, node, service, slot, status, tags } of instances) {
-    const row = { service, slot, id, node, tags, status, requests: 0, failed: 0, perSecond: 0, hosts: 0 };
+    const row = { service, slot, id, node, tags, status, requests: 0, failed: 0, inspected: 0, perSecond: 0, hosts: 0 };
     rows.set(reportedKey(row), row);
   }
   for (const row of traffic.instances) {

@@ -266,7 +266,12 @@ export class Assignment {
     if (isFirst) load.outcomes++;
     if (isNewFault) load.faults++;
     this.#outcome = isNewFault || this.#outcome === 'bad' ? 'bad' : 'good';
-    onOutcome?.(service, load, { isFirst, fault: isNewFault ? fault : undefined, latencyMs });
+    onOutcome?.(service, load, {
+      isFirst,
+      isRequest: this.#isRequest,
+      fault: isNewFault ? fault : undefined,
+      latencyMs,
+    });
   }
 
   /** Whether one of the service's instances has lately needed less than half of this time for every response. */

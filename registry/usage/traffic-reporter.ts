@@ -34,6 +34,8 @@ const timeoutMs = 3_000;
 /** News about one request or connection. It may fail after its response has begun. */
 export interface Outcome {
   readonly isFirst: boolean;
+  /** It is an HTTP request or a gRPC call, so an error status is a fault. */
+  readonly isRequest?: boolean;
   readonly fault: FaultKind | undefined;
   /** Until the response began. */
   readonly latencyMs: number | undefined;
@@ -49,6 +51,7 @@ interface Counts {
   readonly instance: Instance;
   requests: number;
   failed: number;
+  inspected: number;
   readonly latencies: Record<number, number>;
 }
 
@@ -86,10 +89,11 @@ export class TrafficReporter {
     });
   }
 
-  count(instance: Instance, { fault, isFirst, latencyMs }: Outcome): void {
+  count(instance: Instance, { fault, isFirst, isRequest, latencyMs }: Outcome): void {
     const counts = fault === 'frozen' ? undefined : this.#countsOf(instance);
     if (counts === undefined) return;
     if (isFirst) counts.requests++;
+    if (isFirst && isRequest) counts.inspected++;
     if (fault !== undefined) counts.failed++;
     if (latencyMs === undefined) return;
     const bucket = latencyBucket(latencyMs);
@@ -101,6 +105,7 @@ export class TrafficReporter {
     const counts = requests === 0 ? undefined : this.#countsOf(instance);
     if (counts === undefined) return;
     counts.requests += requests;
+    counts.inspected += requests;
     counts.failed += failed;
   }
 
@@ -108,7 +113,14 @@ export class TrafficReporter {
   #countsOf(instance: Instance): Counts | undefined {
     const meter = this.#meters.size === 0 ? undefined : this.#meters.get(labelOfService(instance.service));
     return (
-      meter && cached(meter.counts, reportedKey(instance), () => ({ instance, requests: 0, failed: 0, latencies: {} }))
+      meter &&
+      cached(meter.counts, reportedKey(instance), () => ({
+        instance,
+        requests: 0,
+        failed: 0,
+        inspected: 0,
+        latencies: {},
+      }))
     );
   }
 

@@ -11,6 +11,8 @@ import {
 } from '../records/reports/proxy-reports.ts';
 
 export interface TrafficRow extends ReportedInstance {
+  /** The part of `requests` whose status would have been seen. */
+  readonly inspected: number;
   readonly perSecond: number;
   /** Until the response begins. Absent without a response. */
   readonly p50Ms?: number | undefined;
@@ -32,6 +34,7 @@ interface Counts {
   readonly instance: ReportedInstance;
   requests: number;
   failed: number;
+  inspected: number;
   /** By reporter. */
   readonly requestsOf: Map<string, number>;
   readonly latencies: number[];
@@ -53,11 +56,12 @@ export class TrafficSum {
   add(reporter: string, { instances, services, spanMs }: TrafficReport): void {
     if (!services.includes(this.#label)) return;
     this.#spansMs.set(reporter, (this.#spansMs.get(reporter) ?? 0) + spanMs);
-    for (const { latencies, ...instance } of instances) {
+    for (const { inspected, latencies, ...instance } of instances) {
       const counts = labelOfService(instance.service) === this.#label ? this.#countsOf(instance) : undefined;
       if (counts === undefined) continue;
       counts.requests += instance.requests;
       counts.failed += instance.failed;
+      counts.inspected += Math.min(inspected, instance.requests);
       counts.requestsOf.set(reporter, (counts.requestsOf.get(reporter) ?? 0) + instance.requests);
       for (let bucket = 0; bucket < latencyBuckets; bucket++) counts.latencies[bucket]! += latencies[bucket] ?? 0;
     }
@@ -73,16 +77,25 @@ export class TrafficSum {
     const key = reportedKey(instance);
     if (!this.#counts.has(key) && this.#counts.size < instancesMax) {
       const latencies = new Array<number>(latencyBuckets).fill(0);
-      this.#counts.set(key, { instance, requests: 0, failed: 0, requestsOf: new Map(), latencies });
+      this.#counts.set(key, { instance, requests: 0, failed: 0, inspected: 0, requestsOf: new Map(), latencies });
     }
     return this.#counts.get(key);
   }
 
-  #rowOf({ failed, instance, latencies, requests, requestsOf }: Counts): TrafficRow {
+  #rowOf({ failed, inspected, instance, latencies, requests, requestsOf }: Counts): TrafficRow {
     let perSecond = 0;
     for (const [reporter, count] of requestsOf) perSecond += (1000 * count) / this.#spansMs.get(reporter)!;
     const [p50Ms, p99Ms] = [percentileMs(latencies, 0.5), percentileMs(latencies, 0.99)];
-    return { ...instance, requests, failed, perSecond: rounded(perSecond), p50Ms, p99Ms, hosts: requestsOf.size };
+    return {
+      ...instance,
+      requests,
+      failed,
+      inspected,
+      perSecond: rounded(perSecond),
+      p50Ms,
+      p99Ms,
+      hosts: requestsOf.size,
+    };
   }
 }
 

@@ -69,6 +69,8 @@ export type OutlierReport = field.Value<typeof outlierReport>;
 /** `latencies`: how many responses each bucket has (`latencyBucket`). */
 const instanceTraffic = v.object({
   ...reportedInstance.entries,
+  /** The part of `requests` whose status would have been seen. Connections have none, and releases up to 0.7.0 do not say. */
+  inspected: field.count,
   latencies: v.fallback(field.dictionary(field.count, latencyBuckets), () => ({})),
 });
 

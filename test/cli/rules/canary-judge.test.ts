@@ -89,3 +89,14 @@ test('a canary fails when its last instance leaves, turns critical or freezes, b
   t.is(failure([], []), '');
   t.is(failure([canary], [canary]), '');
 });
+
+test('connections neither approve a tag nor hide the errors of its requests', (t) => {
+  const outcome = (canary: Counts, rest: Counts): string | undefined => {
+    const judge = newJudge();
+    return (judge.look(counts(canary, rest)) ?? judge.conclude()[0])?.outcome;
+  };
+  const rest = { ...of(0, 90_300), unseen: 90_000 };
+  t.is(outcome({ ...of(0, 10_000), unseen: 10_000 }, rest), 'no-statuses');
+  t.is(outcome({ ...of(0, 10_030), unseen: 10_000 }, rest), 'passed');
+  t.not(outcome({ ...of(30, 10_030), unseen: 10_000 }, rest), 'passed');
+});

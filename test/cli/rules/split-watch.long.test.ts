@@ -17,18 +17,18 @@ import { RunningVerb, recordedEnvironment } from '../verb-run.ts';
 
 let endpoint: string;
 let proxyPort: number;
-let routePort: number;
+const routePorts: Record<string, number> = {};
 const teardowns: (() => unknown)[] = [];
 
 test.before(async () => {
   const scope = { teardown: (end: () => unknown) => void teardowns.unshift(end) };
   endpoint = await rollcallEndpoint(scope);
-  [proxyPort, routePort] = (await freePorts(2)) as [number, number];
+  [proxyPort, routePorts['hangs-routed'], routePorts.routed] = (await freePorts(3)) as [number, number, number];
   await startRollcall(scope, [
     ...['host', `--endpoints=http://${endpoint}`, '--node=host-a', '--advertise=127.0.0.1'],
     ...['http-addr', 'dns-listen', 'proxy-listen-addr'].map((name) => `--${name}=127.0.0.1:0`),
     `--proxy-http-listen=127.0.0.1:${proxyPort}`,
-    `--proxy-route=${routePort}=hangs-routed`,
+    ...Object.entries(routePorts).map(([service, port]) => `--proxy-route=${port}=${service}`),
   ]);
 });
 
@@ -54,7 +54,7 @@ async function deploy(t: ExecutionContext, service: string, canary: RequestListe
 }
 
 function sendRequests(t: ExecutionContext, service: string): void {
-  const way = service === 'hangs-routed' ? { port: routePort, agent: false } : { port: proxyPort };
+  const way = service in routePorts ? { port: routePorts[service], agent: false } : { port: proxyPort };
   const target = { host: '127.0.0.1', ...way, headers: { host: `${service}.service.rollcall.internal` } };
   const send = () => get({ ...target, signal: AbortSignal.timeout(1_500) }, (it) => it.resume()).on('error', () => {});
   const timer = setInterval(send, 20);
@@ -110,12 +110,31 @@ test('a good canary stays, and service traffic shows its share', async (t) => {
   );
 });
 
-test('without traffic, the split stays unjudged', async (t) => {
+test('without traffic, there is no verdict, and the split is rolled back', async (t) => {
   await deploy(t, 'quiet', works);
-  const { exitCode, stderr, stdout } = await run('service split quiet new=5 --watch 1s');
-  t.regex(stderr, /error statuses are not seen.*--protocol http/);
-  t.is(exitCode, 0);
-  t.regex(stdout, /too little traffic to judge.*\nthe split new=5 stays/);
+  const { exitCode, stderr } = await run('service split quiet new=5 --watch 1s');
+  t.is(exitCode, 1);
+  t.regex(stderr, /Error: no verdict: new: too little traffic to judge.*; rolled back: quiet has the split new=0\n/);
+});
+
+test('connections approve no canary, but the requests of the same route do', async (t) => {
+  await deploy(t, 'routed', works);
+  sendRequests(t, 'routed');
+  const blind = await run('service split routed new=50 --watch 12s');
+  t.is(blind.exitCode, 1);
+  t.regex(blind.stderr, /--protocol http.*Error: no verdict: new: no error statuses can be seen.*rolled back/s);
+  await run('service rules set routed --protocol http');
+  const { exitCode, stderr, stdout } = await run('service split routed new=50 --watch 12s');
+  t.is(exitCode, 0, stderr);
+  t.regex(stdout, /the split new=50 stays/);
+});
+
+test('a rollback hides a canary that the earlier split did not name', async (t) => {
+  await deploy(t, 'first', works);
+  for (const shares of ['new=10', 'old=90 new=10', 'new=100 old=0']) {
+    await run('service split first --remove');
+    t.regex((await run(`service split first ${shares} --watch 1s`)).stderr, /rolled back: first has the split new=0\n/);
+  }
 });
 
 test("the watch ends at somebody else's split", async (t) => {
