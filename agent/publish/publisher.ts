@@ -177,12 +177,13 @@ export class Publisher {
     this.#earlyKeys = [...records.keys()];
   }
 
-  /** Problems of files come last, because they can be many and the record takes only the first. */
+  /** The record takes only the first. So denied services lead, and problems of files, which can be many, come last. */
   #allProblems(): readonly string[] {
     const { bySubject } = this.#options.problems;
     const lost = this.#options.table.rows().flatMap(({ api, id }) => (api && isRecovered(api.fields) ? id : []));
     return [
-      ...[...bySubject].flatMap(([subject, problems]) => (subject === 'files' ? [] : problems)),
+      ...(bySubject.get('rights') ?? []),
+      ...[...bySubject].flatMap(([subject, problems]) => (subject === 'files' || subject === 'rights' ? [] : problems)),
       ...(lost.length === 0 ? [] : [`lost the definitions of ${lost.join(', ')}: register them again`]),
       ...(bySubject.get('files') ?? []),
     ];

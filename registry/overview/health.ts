@@ -1,18 +1,20 @@
 // How each service and each host is doing. `status`, `doctor`, `service list`, the dashboard and the
 // metrics collect the same facts, and take their verdicts from here. Pure; DESIGN.md has the rules.
 
+import { cached } from '../../common/runtime/cached.ts';
+import { grouped } from '../../common/runtime/grouped.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import { goneForMs } from '../journal/explanation.ts';
 import type { Instance } from '../records/instances/instance.ts';
 import type { JournalEntry } from '../records/journal/journal-entry.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
-import type { Node } from '../records/nodes/node.ts';
+import { deniedServices, type Node } from '../records/nodes/node.ts';
 import { asAnswered } from '../resolve/selector.ts';
 import { type Condition, conditionRank } from './condition.ts';
 import type { History } from './history.ts';
 import { isUnchecked } from './instance-state.ts';
 import type { ConditionChange, ServiceRow } from './rows.ts';
-import { serviceRow } from './service-row.ts';
+import { type Denial, serviceRow } from './service-row.ts';
 import type { Troubles } from './trouble-follower.ts';
 import type { Vacancies } from './vacancy-follower.ts';
 
@@ -32,7 +34,20 @@ export interface KnownService {
   readonly isExact?: boolean;
 }
 
-/** The services that have instances, and those that have lost instances or callers and are not retired. */
+/** Each judgement of all services has facts of its own, so it goes through the nodes once. */
+const denialsByFacts = new WeakMap<HealthFacts, ReadonlyMap<string, readonly Denial[]>>();
+
+/** By label: the services that running hosts define, and may not register. */
+function denialsOf(facts: HealthFacts): ReadonlyMap<string, readonly Denial[]> {
+  return cached(denialsByFacts, facts, () => {
+    const all = [...facts.catalog.nodes()].flatMap(({ name, problems = [] }) =>
+      problems.flatMap(deniedServices).map((service) => ({ service, node: name })),
+    );
+    return grouped(all, ({ service }) => labelOfService(service));
+  });
+}
+
+/** The services that have instances or are denied, and those that have lost instances or callers and are not retired. */
 export function knownServices(facts: HealthFacts): KnownService[] {
   const { catalog, history, nowMs, vacancies } = facts;
   const absent = new Map<string, string>();
@@ -45,6 +60,7 @@ export function knownServices(facts: HealthFacts): KnownService[] {
     if (isRetired) absent.delete(label);
     else if (alarmMs !== undefined) absent.set(label, name);
   }
+  for (const [label, [first]] of denialsOf(facts)) absent.set(label, first!.service);
   const gone = [...absent].flatMap(([label, name]) => (catalog.service(label) === undefined ? { label, name } : []));
   return [...catalog.services(), ...gone];
 }
@@ -53,15 +69,23 @@ export function knownServices(facts: HealthFacts): KnownService[] {
 export function healthVersion({ label, name }: KnownService, facts: HealthFacts): string {
   const { catalog, history, troubles, vacancies } = facts;
   const registered = [catalog.routing.version, catalog.serviceRevision(label), catalog.service(label)?.version];
-  return [...registered, history.versionOf(name), troubles.get(label)?.version, vacancies.get(label)?.alarmMs].join();
+  const denied = (denialsOf(facts).get(label) ?? []).map(({ node }) => node);
+  return [
+    ...registered,
+    ...denied,
+    history.versionOf(name),
+    troubles.get(label)?.version,
+    vacancies.get(label)?.alarmMs,
+  ].join();
 }
 
 /** `calmMs`: when a service that flaps will have calmed down. `conditionOfRow` puts the row into one word. */
 export function serviceHealth(
   { isExact = false, label, name }: KnownService,
-  { catalog, history, nowMs, troubles, vacancies }: HealthFacts,
+  facts: HealthFacts,
 ): { readonly row: ServiceRow; readonly calmMs: number | undefined } {
-  const isMeant = ({ instance }: { instance: Instance }): boolean =>
+  const { catalog, history, nowMs, troubles, vacancies } = facts;
+  const isMeant = ({ instance }: { instance: Pick<Instance, 'service'> }): boolean =>
     !isExact || instance.service.toLowerCase() === name.toLowerCase();
   const entry = catalog.service(label);
   const members = [...((entry && asAnswered(entry, catalog))?.members() ?? [])].filter(isMeant);
@@ -78,6 +102,9 @@ export function serviceHealth(
     instances,
     unchecked,
     expired,
+    denied: denialsOf(facts)
+      .get(label)
+      ?.filter((instance) => isMeant({ instance })),
     strip: coarseStrip(strip),
     flapsSince: flapping?.sinceMs,
     troubles: troubles.get(label)?.bySlot,

@@ -13,6 +13,12 @@ import type { ConditionChange, ProxyErrors, RowProblem, ServiceRow } from './row
 export const instancesShownMax = 500;
 const tagsShownMax = 12;
 
+/** A service that a host defines, and that the cluster does not let it register. */
+export interface Denial {
+  readonly service: string;
+  readonly node: string;
+}
+
 export interface ServiceFacts {
   readonly label: string;
   readonly name: string;
@@ -20,6 +26,7 @@ export interface ServiceFacts {
   /** The slots of those whose checks have no result yet. */
   readonly unchecked?: ReadonlySet<string>;
   readonly expired: readonly JournalEntry[];
+  readonly denied?: readonly Denial[] | undefined;
   readonly strip: readonly ConditionChange[];
   readonly flapsSince?: number | undefined;
   /** By slot: the instances that fail for proxies. */
@@ -46,6 +53,7 @@ export function serviceRow({
   instances,
   unchecked,
   expired,
+  denied = [],
   strip,
   flapsSince,
   troubles,
@@ -56,7 +64,8 @@ export function serviceRow({
     judgedInstance(instance, unchecked?.has(instance.slot) === true, errorsOf(instance, troubles)),
   );
   const isEmptied = !instances.some((instance) => isServing(instance) && !isHiddenBy(split, instance));
-  const row = judgedRow(label, name, [...(isEmptied ? judged.map(asHidden) : judged), ...expired.map(judgedEntry)]);
+  const absent = [...expired.map(judgedEntry), ...denied.map(judgedDenial)];
+  const row = judgedRow(label, name, [...(isEmptied ? judged.map(asHidden) : judged), ...absent]);
   return {
     ...row,
     tags: tagsOf(instances),
@@ -121,6 +130,11 @@ function asHidden(judged: Judged): Judged {
 /** An instance that disappeared. */
 export function judgedEntry({ name, slot, node, atMs, cause }: JournalEntry): Judged {
   return { id: name, slot, node, state: 'gone', isServing: false, since: atMs || undefined, problem: () => cause };
+}
+
+function judgedDenial({ node }: Denial): Judged {
+  const problem = (): string => 'the cluster does not allow this host to register the service';
+  return { id: node, slot: `${node}~`, node, state: 'critical', isServing: false, since: undefined, problem };
 }
 
 /** In the order of their keys, so that a mark keeps its place when its state changes. */

@@ -4,7 +4,7 @@
 import { isApiError } from '../../common/wire/api/errors.ts';
 import { nodeOfSlot } from '../records/layouts/instance-slot.ts';
 import { parseKey } from '../records/layouts/key-layout.ts';
-import { deniedProblem } from '../records/nodes/node.ts';
+import { deniedTexts } from '../records/nodes/node.ts';
 import { queryRecords } from '../records/routing/prepared-query.ts';
 
 /** Returns other errors as they are. */
@@ -23,10 +23,10 @@ export function deniedKeyText(key: string): string {
   return `the user of this agent may not write ${key}; to allow it: rollcall auth setup --agent ${node}${services}`;
 }
 
-/** For the record of the node, so that `doctor` and `explain` find it. */
+/** For the record of the node, so that these services count as down. */
 export function deniedProblems(keys: readonly string[]): readonly string[] {
   const services = keys
     .map((key) => parseKey(key))
     .flatMap((parsed) => (parsed.kind === 'instance' ? parsed.service : []));
-  return services.length === 0 ? [] : [deniedProblem([...new Set(services)].sort())];
+  return deniedTexts([...new Set(services)].sort());
 }

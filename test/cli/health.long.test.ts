@@ -1,7 +1,7 @@
 // `status`, `doctor`, `service list`, the dashboard and the metrics agree about each kind of trouble, and
 // about its end, on a secured cluster.
 
-import { rmSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
@@ -10,6 +10,7 @@ import { readClientTls } from '../../common/tls/client-tls.ts';
 import { conditionOfRow } from '../../registry/overview/condition.ts';
 import { eventually } from '../harness/eventually.ts';
 import { foundCluster, hostNode, type Machine } from '../harness/joined-cluster.ts';
+import { temporaryDirectory } from '../harness/rollcall.ts';
 import { runToEnd } from './verb-run.ts';
 
 interface Verdict {
@@ -205,4 +206,16 @@ test.serial('all five agree about failed hosts, for as long as the API lists the
   t.regex((await runToEnd([...core.flags(), 'explain', 'web'])).stdout, /the host a has failed/);
   await core.run('node', 'forget', 'a');
   await agree('node forget, without the journal', { condition: 'none', available: '' }, page);
+});
+
+test.serial('all five count a service that its host may not register', async (t) => {
+  const { a, agree, core, register, report } = await site(t);
+  const files = temporaryDirectory(t);
+  writeFileSync(`${files}/web.yaml`, '{service: web, port: 1, checks: []}');
+  await (await hostNode(t, 'limited')).start(await core.token('--services=db'), `--config-dir=${files}`);
+  await agree('a denied service', { condition: 'down', available: '0 of 1' });
+  await register(a).then(() => report(a, 'pass'));
+  await agree('an instance elsewhere', { condition: 'failing', available: '1 of 2' });
+  rmSync(`${files}/web.yaml`);
+  await agree('the end of the definition', { condition: 'ok', available: '1 of 1' });
 });

@@ -102,9 +102,15 @@ function datacenterField(datacenter = defaultDatacenter): Pick<Node, 'datacenter
 
 const deniedText = 'its user may not register ';
 
-/** One of `Node.problems`. */
-export function deniedProblem(services: readonly string[]): string {
-  return deniedText + services.join(',');
+/** Some of `Node.problems`: as many as it takes for no name to be cut. */
+export function deniedTexts(services: readonly string[]): readonly string[] {
+  const texts: string[] = [];
+  for (const service of services) {
+    const last = texts.at(-1);
+    if (last === undefined || last.length + service.length >= problemCharsMax) texts.push(deniedText + service);
+    else texts[texts.length - 1] = `${last},${service}`;
+  }
+  return texts;
 }
 
 /** The services in such a problem; none for other problems. */
