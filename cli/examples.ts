@@ -46,7 +46,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'service history': ['web --since 2h'],
   'service watch': ['web --on critical,expired -- ./alert.sh'],
   'service alias': ['set basket cart', 'list'],
-  'service policy': ['set web --prefer-zone --failover dc2', 'list'],
+  'service policy': ['set web --prefer-zone --failover dc2', 'unset web --failover', 'list'],
   'service rules': ['set reports --response-timeout 10m', 'list'],
   'service split': ['web canary=5 --watch 5m', 'list', 'show web', 'remove web'],
   'xds bootstrap': ['> xds.json', '--name billing --token-file billing.token > xds.json'],

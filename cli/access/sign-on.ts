@@ -21,14 +21,14 @@ const set = defineVerb({
   summary: 'lets people sign in to the dashboard through an OpenID Connect provider',
   details:
     'It checks the provider, and prints the redirect URIs to register there. "rollcall access grant --group" gives the roles.\n' +
-    'Without --issuer, it changes only the settings that you give.',
+    'It changes only the settings that you give, unless --issuer names another provider.',
   options: {
     issuer: textFlag('', 'URL', 'the issuer, as in the discovery document of the provider'),
     'client-id': textFlag('', 'ID', 'the name of Rollcall at the provider'),
     'client-secret-file': textFlag(
       '',
       'FILE',
-      'a file with the client secret; without one, Rollcall is a public client',
+      'a file with the client secret; with an empty name, Rollcall is a public client',
     ),
     url: listFlag('URL', 'where browsers reach the dashboard; default: the client URLs of the core nodes'),
     'groups-claim': textFlag('groups', 'NAME', 'the claim with the groups, or a path such as realm_access.roles'),
@@ -39,7 +39,7 @@ const set = defineVerb({
     if (args.length > 0) throw badArgs('sign-on set takes no arguments');
     const before = (await asRoot(signOnRecord.get(storeOf(session))))?.record;
     // A stored secret never goes to another issuer.
-    const kept = given.has('issuer') ? undefined : before;
+    const kept = given.has('issuer') && values.issuer !== before?.issuer ? undefined : before;
     const [issuer, clientId] = [kept?.issuer ?? values.issuer, values.clientId || kept?.clientId];
     if (!issuer || !clientId) throw badArgs('sign-on set needs --issuer and --client-id');
     const [secret, ca] = [await textOf(values.clientSecretFile), await textOf(values.issuerCaFile)];
@@ -48,8 +48,8 @@ const set = defineVerb({
     const settings: SignOnRecord = {
       issuer,
       clientId,
-      clientSecret: secret ?? kept?.clientSecret ?? '',
-      ca: ca === undefined ? (kept?.ca ?? '') : pemBlocks(ca, 'CERTIFICATE').join('\n'),
+      clientSecret: secret ?? (given.has('client-secret-file') ? '' : (kept?.clientSecret ?? '')),
+      ca: given.has('issuer-ca-file') ? pemBlocks(ca ?? '', 'CERTIFICATE').join('\n') : (kept?.ca ?? ''),
       urls: given.has('url') ? values.url.map(securePage) : (kept?.urls ?? (await corePages(session)).map(securePage)),
       groupsClaim: given.has('groups-claim') || !kept ? values.groupsClaim : kept.groupsClaim,
       scopes: given.has('scopes') || !kept ? values.scopes.flatMap((it) => it.split(' ')) : kept.scopes,

@@ -47,7 +47,7 @@ export const datacenterAdd = defineVerb({
     urls: listFlag('URL,…', 'client URLs of its core nodes, or of proxies in front of them'),
     'lan-addresses': flag('use the own addresses of its instances, although they have WAN addresses'),
   },
-  async run({ args, values, session }) {
+  async run({ args, given, values, session }) {
     const name = nameOf(args, 'add');
     const problem = datacenterProblem(name);
     if (problem !== undefined) throw usageError(problem);
@@ -62,8 +62,9 @@ export const datacenterAdd = defineVerb({
     if (!datacenters.has(name) && datacenters.size >= datacenterLimits.count) {
       throw failure(`a cluster can know ${datacenterLimits.count} other datacenters`);
     }
-    const unknown = { name, urls: urls.value, clusterId: '', lanAddresses: values.lanAddresses };
     const before = datacenters.get(name);
+    const lanAddresses = given.has('lan-addresses') ? values.lanAddresses : (before?.lanAddresses ?? false);
+    const unknown = { name, urls: urls.value, clusterId: '', lanAddresses };
     if (token !== undefined) {
       const linked = await link(session, { datacenter: unknown, own: own ?? defaultDatacenter, token });
       await publishNames(session);

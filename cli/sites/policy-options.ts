@@ -54,15 +54,17 @@ export const policyOptions = {
 
 export type PolicyValues = OptionValues<typeof policyOptions>;
 
-/** `given`: the names of the flags or fields that the user has set. */
-export function policyOf(values: PolicyValues, given: Pick<ReadonlySet<string>, 'has'>): ServicePolicy {
+type Names = Pick<ReadonlySet<string>, 'has'>;
+
+/** `given`: the names of the flags or fields that the user has set. `changed`: those of this very change. */
+export function policyOf(values: PolicyValues, given: Names, changed: Names = given): ServicePolicy {
   const { failbackAfter, failover, minInstances, preferZone, warning } = values;
   const nodeWarning = given.has('warning') && !given.has('node-warning') ? warning : values.nodeWarning;
   const names = failover.flatMap((each) => each.split(',')).map((name) => name.trim().toLowerCase());
   const repeated = names.find((name, at) => names.indexOf(name) !== at);
   if (repeated !== undefined) throw usageError(`--failover: ${repeated} is there twice`);
   if (names.length > policyLimits.failover) throw usageError(`--failover: at most ${policyLimits.failover} names`);
-  if (minInstances > 1 && !preferZone && names.length === 0) {
+  if (changed.has('min-instances') && minInstances > 1 && !preferZone && names.length === 0) {
     throw usageError('--min-instances has no effect without --prefer-zone or --failover');
   }
   return { preferZone, minInstances, failover: names, failbackMs: Math.round(failbackAfter), warning, nodeWarning };

@@ -1,32 +1,46 @@
-// `service policy set`, `show` and `remove`: where the clients of a service are sent.
+// `service policy set`, `unset`, `show` and `remove`: where the clients of a service are sent.
 
+import { propertyName } from '../../common/config/option.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { everyService, policyName } from '../../registry/records/routing/routing-keys.ts';
-import { policyRecords, policyText, type ServicePolicy } from '../../registry/records/routing/service-policy.ts';
+import {
+  policyDefaults,
+  policyRecords,
+  policyText,
+  type ServicePolicy,
+} from '../../registry/records/routing/service-policy.ts';
 import { storeOf } from '../cluster-call.ts';
-import { ExitError, exitCodes } from '../exit-error.ts';
+import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { readServiceRouting, warnOfAlias } from '../reads/routing-read.ts';
 import { deployerOf, withRoleAdvice } from '../role-advice.ts';
 import { serviceOrAllOf, usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { defineVerb } from '../verb.ts';
-import { policyOf, policyOptions, readFailoverCheck } from './policy-options.ts';
+import { type GivenFlags, policyFlags, withoutSettings, withSettings } from './policy-change.ts';
+import { readFailoverCheck } from './policy-options.ts';
+
+const usage = 'set NAME [flags] | unset NAME --FLAG… | show [NAME] | remove NAME';
 
 export const servicePolicy = defineVerb({
   name: 'service policy',
-  usage: 'set NAME [flags] | show [NAME] | remove NAME',
+  usage,
   summary: 'sets which instances the clients of a service get: by zone, datacenter and warnings',
-  details: "set replaces the whole policy. The name '*' stands for all services without a policy of their own.",
-  options: policyOptions,
-  words: ['set', 'show', 'remove'],
+  details:
+    'set and unset change only the settings that they name. remove removes the whole policy.\n' +
+    "The name '*' stands for all services without a policy of their own.",
+  options: policyFlags,
+  words: ['set', 'unset', 'show', 'remove'],
   async run({ args: [action, ...args], given, values, session }) {
-    const stray = action === 'set' ? undefined : Object.keys(policyOptions).find((name) => given.has(name));
-    if (stray !== undefined) throw usageError(`--${stray} is a flag of "service policy set"`);
-    if (action === 'set') await set(session, nameOf(args, action), policyOf(values, given));
+    const names = Object.keys(policyFlags).filter((name) => given.has(name));
+    const [flags, stray] = [new Map(names.map((name) => [name, values[propertyName(name)]])), names[0]];
+    if (stray !== undefined && action !== 'set' && action !== 'unset')
+      throw usageError(`--${stray} is a flag of "service policy set" and "service policy unset"`);
+    if (action === 'set') await set(session, nameOf(args, action), flags);
+    else if (action === 'unset') await unset(session, nameOf(args, action), flags);
     else if (action === 'remove') await remove(session, nameOf(args, action));
     else if (action === 'show') await show(session, args.length === 0 ? undefined : nameOf(args, action));
-    else throw usageError('service policy needs one of: set NAME [flags], show [NAME], remove NAME');
+    else throw usageError(`service policy needs one of: ${usage}`);
     return 0;
   },
 });
@@ -35,19 +49,42 @@ function nameOf(args: readonly string[], action: string): string {
   return policyName(serviceOrAllOf(args, `service policy ${action}`));
 }
 
-async function set(session: Session, name: string, policy: ServicePolicy): Promise<void> {
-  if (policy.failover.length > 0) {
-    const why = (await readFailoverCheck(session))(policy);
+async function set(session: Session, name: string, flags: GivenFlags): Promise<void> {
+  // Mistakes in the flags need no cluster.
+  const given = withSettings({ ...policyDefaults, preferZone: true }, flags);
+  if (given.failover.length > 0) {
+    const why = (await readFailoverCheck(session))(given);
     if (why !== undefined) throw new ExitError(exitCodes.error, `--failover: ${why}`);
   }
-  await withRoleAdvice(policyRecords.put(storeOf(session), name, policy), deployerOf(name));
+  await change(session, name, (before) => withSettings(before ?? policyDefaults, flags));
+}
+
+async function unset(session: Session, name: string, flags: GivenFlags): Promise<void> {
+  await change(session, name, (before) => {
+    const after = withoutSettings(before ?? policyDefaults, flags);
+    if (before === undefined) throw noOwnPolicy(name);
+    return after;
+  });
+}
+
+async function change(
+  session: Session,
+  name: string,
+  changed: (before: ServicePolicy | undefined) => ServicePolicy,
+): Promise<void> {
+  const update = policyRecords.update(storeOf(session), name, (stored) => changed(stored?.record));
+  const { after = policyDefaults } = await withRoleAdvice(orExit(update), deployerOf(name));
   await warnOfAlias(session, name);
-  print(session, `policy of ${name}: ${policyText(policy, session.words)}`, { service: name, ...policy });
+  print(session, `policy of ${name}: ${policyText(after, session.words)}`, { service: name, ...after });
+}
+
+function noOwnPolicy(name: string): ExitError {
+  return new ExitError(exitCodes.error, `"${name}" has no policy of its own`);
 }
 
 async function remove(session: Session, name: string): Promise<void> {
   const hasExisted = await withRoleAdvice(policyRecords.delete(storeOf(session), name), deployerOf(name));
-  if (!hasExisted) throw new ExitError(exitCodes.error, `"${name}" has no policy of its own`);
+  if (!hasExisted) throw noOwnPolicy(name);
   print(session, `removed the policy of ${name}`, { service: name, removed: true });
 }
 

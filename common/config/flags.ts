@@ -109,7 +109,7 @@ export function parseFlags(table: OptionTable, argv: readonly string[], position
 }
 
 function standsAlone(option: Option, next: string | undefined): boolean {
-  return option.kind === 'string' && option.isValueOptional === true && (next === undefined || /^-\D/.test(next));
+  return option.isValueOptional === true && (next === undefined || /^-\D/.test(next));
 }
 
 /** Go would take the next flag as the value; the error then names something else. */

@@ -24,6 +24,8 @@ interface OptionBase {
   readonly defaultText?: string;
   /** An empty value of the flag is an error, because it most likely comes from a variable that is not set. */
   readonly refusesEmpty?: boolean;
+  /** The flag may be the last argument, or be followed by another flag. Its value is then empty. */
+  readonly isValueOptional?: boolean;
   /** A single letter for the flag: `w` for `-w`. */
   readonly short?: string;
   /**
@@ -55,8 +57,6 @@ interface OptionBase {
 interface StringOption extends OptionBase {
   readonly kind: 'string';
   readonly default: string | undefined;
-  /** The flag may be the last argument, or be followed by another flag. Its value is then empty. */
-  readonly isValueOptional?: boolean;
 }
 
 interface BooleanOption extends OptionBase {
