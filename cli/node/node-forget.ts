@@ -1,8 +1,8 @@
 // `node forget`: takes a host that is gone for good out of the lists of failed hosts. A host that has
-// joined also loses its access, even while it runs.
+// joined also loses its access, with --force even while it runs.
 
 import { endLeases } from '../../access/etcd-roles/change-access.ts';
-import { leftBehind } from '../../access/identity/removal.ts';
+import { hostsCalled, leftBehind } from '../../access/identity/removal.ts';
 import { forgetHosts } from '../../access/join/end-access.ts';
 import { tokenState } from '../../access/trust/join-records.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
@@ -11,11 +11,14 @@ import { nearestNames } from '../../common/config/nearest.ts';
 import { isAbsent } from '../../common/wire/api/txn.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
-import { hostRecords } from '../../registry/records/access/join-records.ts';
+import { claimRecords, hostRecords } from '../../registry/records/access/join-records.ts';
 import { joinPrefix } from '../../registry/records/declaration.ts';
 import { isServing } from '../../registry/records/instances/instance.ts';
 import { isSyncNode } from '../../registry/records/names/node-name.ts';
-import { ExitError, exitCodes, orExit } from '../exit-error.ts';
+import { forgottenNodeRecords } from '../../registry/records/nodes/node.ts';
+import { usageRecords } from '../../registry/records/reports/usage-record.ts';
+import { storeOf } from '../cluster-call.ts';
+import { ExitError, exitCodes, ifAllowed, orExit } from '../exit-error.ts';
 import { joinStore } from '../join/cluster-records.ts';
 import { readJournalIfPossible } from '../reads/journal-read.ts';
 import { suggestion } from '../reads/known-names.ts';
@@ -25,41 +28,44 @@ import { readSyncs } from '../reads/sync-read.ts';
 import { retireIdentity } from '../service/bridge-identity.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
-import { defineVerb, flag, noOptions } from '../verb.ts';
+import { defineVerb, flag, type Verb } from '../verb.ts';
 
 export const nodeForget = defineVerb({
   name: 'node forget',
-  usage: 'NODE',
+  usage: '[flags] NODE',
   summary: 'removes a host for good, with its instances and its access',
   details:
-    'A host that has joined also loses its access, even if it still runs or has been renamed, and needs a new token to\n' +
-    'return. Any other host registers again if its agent returns. A drain of the node stays until it is taken back.\n' +
+    'It refuses a host that is running, unless that host has joined and you give --force. A host that has joined also\n' +
+    'loses its access, even if it has been renamed, and needs a new token to return. Any other host registers again if\n' +
+    'its agent returns. A drain of the node stays until it is taken back.\n' +
     'The node of a sync that does not run, NAME.sync, loses its instances, but not its access.',
-  options: noOptions,
-  async run({ args, session }) {
-    const [node, ...more] = args;
+  options: { force: flag('also remove a running host, which then needs a new token to return') },
+  async run({ args: [node, ...more], session, values }) {
     if (!node || more.length > 0) throw usageError('node forget needs one argument, the name of the node');
+    if (!values.force && !isSyncNode(node)) await refuseRunning(session, node);
     await forget(session, node);
     return 0;
   },
 });
 
-/** People guess this name, so it does not cut off a running host by surprise. */
-export const nodeRemove = defineVerb({
-  name: 'node remove',
-  usage: '[flags] NODE',
-  summary: 'is "node forget", but refuses a host that is running',
-  options: { force: flag('also remove a running host, which then needs a new token to return') },
-  async run({ args: [node, ...more], session, values }) {
-    if (!node || more.length > 0) throw usageError('node remove needs one argument, the name of the node');
-    if (!values.force && (await recordedNodes(session)).some(({ name }) => name === node)) {
-      const advice = `"rollcall node drain" takes it out of service, and --force removes it with its instances`;
-      throw new ExitError(exitCodes.error, `${node} is running, or has stopped in the last seconds; ${advice}`);
-    }
-    await forget(session, node);
-    return 0;
-  },
-});
+export const nodeRemove: Verb = { ...nodeForget, name: 'node remove', summary: 'is "node forget"' };
+
+/** A joined host may run under another name than the given one. `refuseUnlessFailed` judges all other hosts. */
+async function refuseRunning(session: Session, node: string): Promise<void> {
+  if (!(await isJoined(session))) return;
+  const { meant } = hostsCalled(await orExit(joinStore(session).read([hostRecords.range, claimRecords.range])), node);
+  const running = (await recordedNodes(session)).find(({ name }) => meant.includes(name))?.name;
+  if (running === undefined) return;
+  const who = running === node ? node : `${running}, which was ${node},`;
+  const advice = `"rollcall node drain" takes it out of service, and --force removes it with its instances and its access`;
+  throw new ExitError(exitCodes.error, `${who} is running, or has stopped in the last seconds; ${advice}`);
+}
+
+/** False if this user may not know. */
+function isJoined(session: Session): Promise<boolean> {
+  const has = joinStore(session).has(prefixRange(joinPrefix));
+  return orExit(has.catch((error: unknown) => (isDenied(error) ? false : Promise.reject(error))));
+}
 
 export async function forget(session: Session, node: string): Promise<void> {
   const available = (await readRegistry(session)).instances.map((it) => it.instance).filter(isServing);
@@ -107,20 +113,25 @@ async function refuseUnlessFailed(session: Session, node: string): Promise<void>
   const nodes = await readNodes(session, { instances: [], entries });
   const status = nodes.find((listed) => listed.node === node)?.status;
   if (status === 'up') throw new ExitError(exitCodes.error, `node "${node}" is registered; stop its agent first`);
-  if (status !== 'gone') {
+  if (status !== 'gone' && !(await hasOnlyReport(session, node))) {
     const gone = nodes.filter((listed) => listed.status === 'gone').map((listed) => listed.node);
     throw new ExitError(exitCodes.error, `no node "${node}" has failed${suggestion(nearestNames(node, gone, 3))}`);
   }
+}
+
+/** A DNS responder or proxy without an agent is in no list of nodes, but drains name it when it is silent. */
+async function hasOnlyReport(session: Session, node: string): Promise<boolean> {
+  const store = storeOf(session);
+  const reports = (await ifAllowed(usageRecords.revisions(store, { below: `${node}~` }))) ?? [];
+  const forgottenAt = (await ifAllowed(forgottenNodeRecords.get(store, node)))?.modRevision ?? 0;
+  return [...reports].some(([, revision]) => revision > forgottenAt);
 }
 
 /** The hosts that have lost their access. None if this user may not know which have joined. */
 async function endAccess(session: Session, node: string): Promise<readonly string[]> {
   const nowMs = session.clock.wallMs();
   const store = joinStore(session);
-  const isJoined = await orExit(
-    store.has(prefixRange(joinPrefix)).catch((error: unknown) => (isDenied(error) ? false : Promise.reject(error))),
-  );
-  if (!isJoined) return [];
+  if (!(await isJoined(session))) return [];
   const { meant, others, records } = await orExit(forgetHosts(store, node, nowMs));
   for (const name of meant) await deleteStrays(session, name);
   for (const id of new Set(meant.flatMap((name) => records.hosts.get(name)?.tokenId ?? []))) {

@@ -34,7 +34,8 @@ test('status shows what is failing, on one screen, for as long as anything answe
   });
   t.regex(ofAgent.stdout, /^Core nodes: unknown: the agent.*Services: 1 ok/s);
 
-  t.regex((await runToEnd([...core.flags(), 'node', 'remove', 'a'])).stderr, /a is running/);
+  for (const verb of ['forget', 'remove'])
+    t.regex((await runToEnd([...core.flags(), 'node', verb, 'a'])).stderr, /a is running.*--force/);
   writeFileSync(join(services, 'mailer.yaml'), 'service: mailer\nport: x\n');
   await shows(/a {2}up {2}rejected definitions: 1 {2}.*mailer\.yaml/);
   t.like(JSON.parse(await core.run('explain', '-w', 'json')).rejected, [{ node: 'a' }]);

@@ -167,7 +167,7 @@ test('a container is guarded at all its ports, and a caller loses its access wit
   t.true(await isAlive(two));
   await apps[1].host.stop();
   t.true(await isAlive(two));
-  await world.run('node forget two');
+  await world.run('node forget two --force');
   await Promise.all([two.ended, server.waitFor('ended app1')]);
   t.notRegex(await world.run(keys), /two|callers\/report/);
 });
@@ -198,7 +198,7 @@ test('a short job does not block enforce, a renamed host keeps what it has seen,
   await change(world, 'mode db enforce');
 
   const open = await Promise.all(calls(true).map((place) => session(app.machine, 'alice', place, alice)));
-  await Promise.all([brief.host.stop(), world.run('node forget renamed')]);
+  await Promise.all([brief.host.stop(), world.run('node forget renamed --force')]);
   await eventually('the caller has stopped filtering', async () => {
     await world.run('del --prefix /rollcall/guard/places/db/~');
     return !(await app.machine.shell('nft list ruleset')).includes('5432');
@@ -236,7 +236,7 @@ test('neither a host that is removed while it is down, nor a separate proxy of r
   await Promise.all([next.end('SIGKILL'), app.startGuard()]);
 
   await Promise.all(both.map(({ host }) => host.stop()));
-  for (const node of ['data', 'reused']) await world.run(`node forget ${node}`);
+  for (const node of ['data', 'reused']) await world.run(`node forget ${node} --force`);
   t.notRegex(await world.run(keys), /data|reused/);
   await change(world, 'allow 10.9.0.0/24 db');
   t.deepEqual(await surprises(app.machine, calls(false), bob), []);

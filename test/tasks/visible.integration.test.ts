@@ -47,7 +47,7 @@ test.serial('doctor and the metrics name a task that is denied, until the right 
   ]) {
     await core.run('put', key, '{}');
   }
-  await core.run('node', 'forget', 'a');
+  await core.run('node', 'forget', 'a', '--force');
   const ofNodes = (await keys()).filter((key) => kindOf(key)?.lifetime.withHost && /\/ab?(~|$)/.test(key));
   t.deepEqual(ofNodes, [`${denialRecords.prefix}ab~host`, agentMemoryRecords.key('ab')]);
 });

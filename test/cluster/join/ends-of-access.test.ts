@@ -98,7 +98,7 @@ test.serial('ephemeral hosts that leave share one new key, and no lookup fails m
   await second!.process.end('SIGINT');
   await eventually('the departure is noted', async () => (await home.run('get', departureRecord.key())) !== '');
   t.deepEqual(await link(), shared);
-  await replacesKey('node forget', () => runToEnd([...home.flags(), 'node', 'forget', 'c']));
+  await replacesKey('node forget', () => runToEnd([...home.flags(), 'node', 'forget', 'c', '--force']));
   await replacesKey('a revocation', () => home.run('join-token', 'revoke', token.slice('--join='.length)));
 });
 

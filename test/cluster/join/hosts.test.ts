@@ -75,7 +75,7 @@ test.serial('a forgotten host stays out, also when another machine has its name'
   const read = async () => stolen.range(RangeRequest.create({ key: Buffer.from('/rollcall/nodes/host-4') }), call());
   await read();
 
-  t.is(await core.run('node', 'forget', 'host-4'), 'forgot host-4\n');
+  t.is(await core.run('node', 'forget', 'host-4', '--force'), 'forgot host-4\n');
   await core.hasInstances();
   await old.logs(/host-4.{1,2} was removed from the cluster/);
   t.regex(await old.readiness(), /was removed from the cluster/);
@@ -202,7 +202,7 @@ test.serial('each bad token gets a message that names the cause, and changes not
   const leaked = good.slice('--join='.length);
   t.regex(await core.run('join-token', 'hosts', leaked), /^NODE +JOINED\nhost-2 .*\n$/);
   t.regex((await runToEnd([...core.flags(), 'join-token', 'revoke', leaked])).stderr, /keep their access: host-2\n$/);
-  await core.run('node', 'forget', 'host-2');
+  await core.run('node', 'forget', 'host-2', '--force');
   t.is(await core.run('join-token', 'hosts', leaked, '-w', 'json'), '[]\n');
   await t.throwsAsync(core.run('join-token', 'hosts', '0123456789ab'), { message: /has no token/ });
 });

@@ -103,7 +103,8 @@ test.serial('a stolen host is removed under any name, with all that it has writt
     .put(PutRequest.create({ key: Buffer.from('/rollcall/services/web/spare~false~1') }), call());
   await eventually('the history', async () => /it was renamed to spare/.test(await core.run('service', 'history')));
 
-  t.is(await core.run('node', 'forget', 'host-4'), 'forgot spare, which was host-4\n');
+  await t.throwsAsync(core.run('node', 'forget', 'host-4'), { message: /spare, which was host-4, is running/ });
+  t.is(await core.run('node', 'forget', 'host-4', '--force'), 'forgot spare, which was host-4\n');
   t.is(await core.run('get', '--prefix', '/rollcall/services/'), '');
   await host.logs(/does not ask again until it is restarted/);
   await eventually('the reason', async () => /was removed from the cluster/.test(await host.readiness()));
@@ -137,7 +138,7 @@ test.serial('a full cluster still removes a host, and renews the others', async 
   );
   t.regex(await core.run('alarm', 'list'), /NOSPACE/);
 
-  t.is(await core.run('node', 'forget', 'host-4'), 'forgot host-4\n');
+  t.is(await core.run('node', 'forget', 'host-4', '--force'), 'forgot host-4\n');
   await core.hasInstances('web/host-5');
   await stolen!.logs(/was removed from the cluster/);
   const [certificate, state] = [kept!.file('tls/cert.pem'), JSON.parse(kept!.file('tls/machine.json'))];
@@ -176,7 +177,7 @@ test.serial('ephemeral hosts leave only their reports of use, and one that was c
   await core.hasInstances('web/auto-3');
   t.notRegex(reader.process.output() + core.process.output(), /permission denied|removed.* node=reader/);
 
-  await core.run('node', 'forget', 'auto-3');
+  await core.run('node', 'forget', 'auto-3', '--force');
   await frozen!.logs(/does not ask again/);
   t.regex(await core.run('join-token', 'list'), /FORGET-AFTER\n.* 10s\n/);
 });

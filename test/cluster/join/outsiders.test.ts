@@ -160,7 +160,7 @@ test.serial('a link only reads, survives rotations, and ends with its token', as
 
   const rotated = await record();
   await (await (await hostNode(t, 'host-6')).start(await home.token())).process.end('SIGKILL');
-  await home.run('node', 'forget', 'host-6');
+  await home.run('node', 'forget', 'host-6', '--force');
   await eventually('another key', async () => (await record()).link.secret !== rotated.link.secret);
   await t.throwsAsync(clientOf(rotated)('/rollcall/a'));
   await offer('shop');
