@@ -1,5 +1,5 @@
 // The check that a service gets if its author has named none: whether its TCP port accepts
-// connections. Definition files, `rollcall run` and recovered services share it. Nobody has asked for
+// connections. Definition files, containers, `rollcall run` and recovered services share it. Nobody has asked for
 // these probes, so the server must not see them (checks/quiet-probe.ts).
 
 import { formatDuration } from '../../common/runtime/units.ts';

@@ -59,7 +59,7 @@ export function checkFields(settings: Settings, place: CheckEndpoint): Record<st
       return withoutUndefined({ http: `https://${host}${path(value)}`, method, tls_skip_verify, ...probed });
     }
     case 'tcp':
-      return withoutUndefined({ tcp: `:${place.port}`, ...probed });
+      return flagOf(value) && withoutUndefined({ tcp: `:${place.port}`, ...probed });
     case 'grpc': {
       const tls = flag('check_grpc_use_tls');
       return withoutUndefined({ grpc: `:${place.port}`, tls, tls_skip_verify, ...probed });

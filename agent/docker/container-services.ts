@@ -10,6 +10,7 @@ import { dnsLabel } from '../../registry/records/names/dns-label.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
 import type { SourcedService } from '../definitions/definition-files.ts';
 import { type FieldPath, FieldReader, formatProblem } from '../definitions/field-reader.ts';
+import { asPortCheck, impliedChecks } from '../definitions/port-check.ts';
 import { idleCheck } from '../definitions/read-accepted.ts';
 import { protocolRule } from '../definitions/read-ports.ts';
 import { readService } from '../definitions/read-service.ts';
@@ -76,7 +77,7 @@ export function containerServices(container: InspectedContainer, rules: Containe
     const name = settings.values.get('name') || imageName(container);
     const hasSuffix = reachable.length > 1 && !settings.ofPort.has('name');
     const service = hasSuffix ? `${name}-${port.port}` : name;
-    const facts = { container, port, place, settings, service, node: rules.node };
+    const facts = { container, port, place, settings, service, node: rules.node, internal: rules.internal };
     const fields = { ...serviceFields(facts), protocol: protocolOf(facts, reader) };
     const origin = (path: FieldPath): FieldPath => [
       (writtenSetting(settings, path) ?? path.join('.')).slice(0, shownLengthMax),
@@ -85,7 +86,11 @@ export function containerServices(container: InspectedContainer, rules: Containe
     if (definition !== undefined && hasSuffix) suffixed.set(port.port, name);
     if (definition === undefined) return [];
     const skipped = container.health === undefined ? skippedCheck(settings, definition.id) : undefined;
-    if (skipped === undefined) return { source, definition };
+    if (skipped === undefined)
+      return {
+        source,
+        definition: hasPortCheck(facts) ? { ...definition, checks: definition.checks.map(asPortCheck) } : definition,
+      };
     notes.add(`${source}: ${service} is critical: ${skipped.notes}`);
     return { source, definition: { ...definition, checks: [...definition.checks, skipped] } };
   });
@@ -173,15 +178,30 @@ interface PortFacts {
   readonly settings: ServiceSettings;
   readonly service: string;
   readonly node: string;
+  readonly internal: boolean;
+}
+
+/**
+ * Whether nothing else would check the port. The host may be unable to reach an address in a container network, as
+ * with macvlan, so only its own ports get the check.
+ */
+function hasPortCheck({ container, internal, port, settings }: PortFacts): boolean {
+  const isOnHost = !internal || container.networkMode === 'host';
+  const isChecked = checkTargets.some((target) => settings.values.get(`check_${target}`));
+  const isSkipped = skippedCheck(settings, '') !== undefined;
+  return isOnHost && port.protocol === 'tcp' && container.health === undefined && !isChecked && !isSkipped;
 }
 
 /** In the format of a definition file. */
-function serviceFields({ container, port, place, settings, service, node }: PortFacts): Record<string, unknown> {
+function serviceFields(facts: PortFacts): Record<string, unknown> {
+  const { container, port, place, settings, service, node } = facts;
   const { values } = settings;
   const isUdp = port.protocol === 'udp';
   const host = node.length > nodeInIdCharsMax ? dnsLabel(node) : node;
   const id = values.get('id') || `${host}:${container.name}:${port.port}${isUdp ? ':udp' : ''}`;
-  const check = checkFields(values, place);
+  const check = hasPortCheck(facts)
+    ? impliedChecks({ port: place.port, protocol: port.protocol })[0]
+    : checkFields(values, place);
   return {
     service,
     id,
