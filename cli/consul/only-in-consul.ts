@@ -61,11 +61,12 @@ async function findLosses(bridge: Bridge, instances: readonly Instance[]): Promi
   const own = instances.filter((instance) => instance.node !== node);
   const silence = await silenceOf(bridge);
   if (silence !== undefined) {
-    session.out.complain(`Warning: cannot reach Consul, so only the bridge's copies were compared: ${silence}`);
+    const unread = `cannot reach Consul, so its keys and whatever the bridge has not copied are unknown: ${silence}`;
     const copies = instances.filter((instance) => instance.node === node && instance.service !== serversService);
     const advice = 'start Consul and run this again, or register them with Rollcall';
     const originals = copies.map((it) => ({ ...it, node: shownNodeOf(it), isServing: isServing(it), advice }));
-    return [...lostServices(originals, own), await lostQueryCopies(bridge)];
+    const unknown = { items: [unread], advice: 'start Consul, or correct --consul-addr' };
+    return [...lostServices(originals, own), await lostQueryCopies(bridge), unknown];
   }
   const doubt = await fromConsul(doubtAboutLists(consul));
   const [row] = (await orExit(readKeys(session.client, [keysCopiedRecords.key(node)]))).rows;

@@ -39,12 +39,15 @@ export const removeBridge = defineMode({
   usage: '--consul-addr URL [--force] [flags]',
   summary: 'removes all that the bridge has written, in Rollcall and in Consul',
   details:
-    'It refuses while a service, an available instance, a key or a prepared query exists only in Consul.\n' +
+    'It refuses while a service, an available instance, a key or a prepared query exists only in Consul,\n' +
+    'and while Consul cannot be reached.\n' +
     'Stop all copies of the bridge first. The keys that --copy-keys has copied stay, and so does the access of a\n' +
     'bridge that has joined. If Consul cannot be cleaned, Rollcall still is, and the exit code is 1.',
   options: {
     remove: flag('selects this mode'),
-    force: flag('goes on although something exists only in Consul: after a trial, or a move back'),
+    force: flag(
+      'goes on although something may exist only in Consul: after a trial, a move back, or the end of Consul',
+    ),
   },
   async run(bridge, values) {
     if (!values.remove) throw usageError('--remove takes no value');
@@ -115,8 +118,7 @@ async function cleanConsul({ consul, node, session }: Bridge, ids: readonly stri
   }
   session.out.write(`removed ${counted(names.length - problems.length, 'node')} from Consul\n`);
   if (isFiltered) return ['the token may not read all exported nodes; it needs node "write" for them', ...problems];
-  if (doubt !== undefined) session.out.complain(`Warning: nodes that the token may not read would be left: ${doubt}`);
-  return problems;
+  return doubt === undefined ? problems : [`nodes that the token may not read would be left: ${doubt}`, ...problems];
 }
 
 /** A node stays if somebody else has registered a service on it. */

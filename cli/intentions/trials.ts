@@ -28,6 +28,18 @@ interface Outcome {
 
 type Row = Outcome & Pick<Instance, 'address' | 'id' | 'node' | 'port'>;
 
+/** The reasons for which no test is possible on any machine, and none is promised. */
+const exempt = {
+  portless: 'it has no port',
+  alias: 'its address is the name of a service',
+  udp: 'it uses UDP',
+  standby: 'it is a standby',
+} as const;
+
+/** Whether a port that should have been tested was not. */
+export const isOpenQuestion = ({ untested }: Outcome): boolean =>
+  untested !== undefined && !Object.values<string>(exempt).includes(untested);
+
 export const differs = ({ expected, observed }: Outcome): boolean => observed !== undefined && observed !== expected;
 
 /** The other addresses at which the machine of an instance must refuse everybody, because of its `--calls-via`. */
@@ -66,8 +78,8 @@ export async function tryInstances(session: Session, facts: Facts, only?: Outcom
     isStandby,
     isOutside,
   }: (typeof ports)[number]): Promise<Outcome> => {
-    if (port === 0) return { untested: 'it has no port' };
-    if (serviceName.test(address)) return { untested: 'its address is the name of a service' };
+    if (port === 0) return { untested: exempt.portless };
+    if (serviceName.test(address)) return { untested: exempt.alias };
     const [target] = isIP(address) === 0 ? await session.lookUpHost(address).catch(() => []) : [address];
     if (target === undefined) return { untested: 'its name cannot be resolved' };
     const asker = await askerFor([target]);
@@ -79,14 +91,14 @@ export async function tryInstances(session: Session, facts: Facts, only?: Outcom
     const isStranger = (isOutside && !isLocal) || (!servesPort && !admitsAsker(reviewed, asker, isLocal));
     const expected = isStranger && facts.intention.mode === 'enforce' ? 'refused' : 'admitted';
     if (only !== undefined && expected !== only) return { expected };
-    if (protocol === 'udp') return { expected, untested: 'it uses UDP' };
+    if (protocol === 'udp') return { expected, untested: exempt.udp };
     if (started++ >= trialsMax.inAll) return { expected, untested: `only ${trialsMax.inAll} ports are tried` };
     if (expected === 'refused' && [node, nodeOf(reviewed, asker)].some(isOld))
       return { expected, untested: 'a guard of 0.5.0 would note a refused caller' };
     const reach = await session.testPort(target, port, isStranger);
     if (reach === 'withheld') return { expected, untested: 'without koffi, a guard would note a refused caller' };
     if (reach === 'unknown') return { expected, untested: 'the probe has no result' };
-    if (reach === 'dead' && isStandby && !isStranger) return { expected, untested: 'it is a standby' };
+    if (reach === 'dead' && isStandby && !isStranger) return { expected, untested: exempt.standby };
     const isDown = checks.some(({ id, status }) => status === 'critical' && id !== unguardedCheck.id);
     if (reach === 'dead' && isDown) return { expected, untested: 'it fails a check, so its silence proves nothing' };
     return { expected, observed: reach === 'alive' ? 'admitted' : 'refused' };

@@ -2,7 +2,7 @@
 
 import { viaOf } from '../../network/intentions/review.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
-import { failure } from '../exit-error.ts';
+import { ExitError, exitCodes, failure } from '../exit-error.ts';
 import { listed } from '../format/columns.ts';
 import { followAlias } from '../reads/routing-read.ts';
 import { placeOf } from '../service/place.ts';
@@ -12,13 +12,13 @@ import { limitNotes } from './entry-notes.ts';
 import { serviceOf } from './input-checks.ts';
 import { withRightsAdvice } from './intention-record.ts';
 import { readFacts } from './standing.ts';
-import { differs, trialsMax, tryInstances } from './trials.ts';
+import { differs, isOpenQuestion, trialsMax, tryInstances } from './trials.ts';
 
 export const intentionVerify = defineVerb({
   name: 'intention verify',
   usage: 'SERVICE',
   summary: 'tests whether each instance admits or refuses this machine and user as the intention says',
-  details: `Tries up to ${trialsMax.inAll} TCP ports, ${trialsMax.atOnce} at a time. Exits with 1 if a result differs, or if nothing could be tested.`,
+  details: `Tries up to ${trialsMax.inAll} TCP ports, ${trialsMax.atOnce} at a time. Exits with 1 if a result differs, or if nothing could be tested,\nand with 69 if only some TCP ports could be tested.`,
   options: noOptions,
   async run({ args, session }) {
     const service = labelOfService(await followAlias(session, serviceOf(args, 'intention verify')));
@@ -41,7 +41,13 @@ export const intentionVerify = defineVerb({
     printService(session, { header, rows, json: { service, mode, trials, notes } });
     for (const note of notes) session.out.complain(`Note: ${note}`);
     if (trials.every(({ untested }) => untested)) throw failure(`no port of ${service} could be tested`);
-    if (!trials.some(differs)) return 0;
-    throw failure(`${service} does not do what its intention says; "rollcall intention show ${service}" may say why`);
+    if (trials.some(differs))
+      throw failure(`${service} does not do what its intention says; "rollcall intention show ${service}" may say why`);
+    const untested = trials.filter(isOpenQuestion).length;
+    if (untested === 0) return 0;
+    throw new ExitError(
+      exitCodes.unverified,
+      `${untested} of the ${trials.length} ports of ${service} could not be tested`,
+    );
   },
 });

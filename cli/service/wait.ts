@@ -51,7 +51,9 @@ export const serviceWait = defineVerb({
     }
     const what = `${service}${id === undefined ? '' : `/${id}`}${tag === '' ? '' : ` with tag "${tag}"`}`;
     const problemAt = (instance: Instance): string =>
-      isServing(instance) ? shutOutText(shutOut(instance)) : (problemOf(verdictOf(instance)) ?? instance.status);
+      isServing(instance) && !instance.hold
+        ? shutOutText(shutOut(instance))
+        : (problemOf(verdictOf(instance)) ?? instance.status);
     const problems = instances
       .filter((instance) => !answered.includes(instance))
       .slice(0, problemsShownMax)
@@ -76,7 +78,7 @@ interface Wish {
 
 interface Found {
   readonly instances: readonly Instance[];
-  /** Those that serve, and admit all their callers. */
+  /** Those that serve, and admit all their callers. A held one is only presumed to serve, and may be an old one. */
   readonly answered: readonly Instance[];
   readonly shutOut: ShutOutHosts;
 }
@@ -93,7 +95,7 @@ async function awaited(session: Session, { service: name, isWanted, count, timeo
         .filter(isWanted);
       const isGuarded = instances.some((instance) => instance.isGuarded);
       const shutOut: ShutOutHosts = isGuarded ? await readShutOutHosts(session, service) : () => [];
-      const answered = instances.filter((instance) => isServing(instance) && shutOut(instance).length === 0);
+      const answered = instances.filter((it) => isServing(it) && !it.hold && shutOut(it).length === 0);
       if (answered.length >= count || clock.monotonicMs() >= endMs) return { instances, answered, shutOut };
     } catch (error) {
       // The cluster may be restarting or electing a leader, which a deploy must survive.

@@ -169,7 +169,7 @@ test('verify says what it could not test, and enforce fails if a stranger gets i
   for (const [id, fields] of Object.entries(others))
     await put(`services/db/${id}`, { node: 'db-2', address: '127.0.1.2', ...fields });
   const { exitCode, stdout } = await run('intention verify db -w json', answering('dead'));
-  t.is(exitCode, 0);
+  t.is(exitCode, 69);
   t.deepEqual(
     JSON.parse(stdout).trials.map((it) => `${it.id} ${it.port}: ${it.observed ?? it.untested}`),
     [
