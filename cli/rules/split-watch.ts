@@ -89,7 +89,7 @@ export function watchSplit(session: Session, options: WatchOptions): Promise<voi
     if (hasSameSplit(change.before, change.after))
       session.out.complain('Note: the split is as before, so there is nothing to roll back to');
     if (!speaksHttp({ instances: options.instances, protocol: change.after.protocol ?? common.protocol })) {
-      const blind = 'the error statuses on routes and virtual names are not seen, so that traffic cannot approve a tag';
+      const blind = 'the error statuses on virtual names are not seen, so that traffic cannot approve a tag';
       const advice = `if ${name} speaks HTTP, run "rollcall service rules set ${name} --protocol http"`;
       session.out.complain(`Warning: without the protocol http or grpc, ${blind}; ${advice}`);
     }

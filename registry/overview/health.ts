@@ -14,7 +14,7 @@ import { type Condition, conditionRank } from './condition.ts';
 import type { History } from './history.ts';
 import { isUnchecked } from './instance-state.ts';
 import type { ConditionChange, ServiceRow } from './rows.ts';
-import { type Denial, serviceRow } from './service-row.ts';
+import { type DeniedService, serviceRow } from './service-row.ts';
 import type { Troubles } from './trouble-follower.ts';
 import type { Vacancies } from './vacancy-follower.ts';
 
@@ -35,10 +35,10 @@ export interface KnownService {
 }
 
 /** Each judgement of all services has facts of its own, so it goes through the nodes once. */
-const denialsByFacts = new WeakMap<HealthFacts, ReadonlyMap<string, readonly Denial[]>>();
+const denialsByFacts = new WeakMap<HealthFacts, ReadonlyMap<string, readonly DeniedService[]>>();
 
 /** By label: the services that running hosts define, and may not register. */
-function denialsOf(facts: HealthFacts): ReadonlyMap<string, readonly Denial[]> {
+function denialsOf(facts: HealthFacts): ReadonlyMap<string, readonly DeniedService[]> {
   return cached(denialsByFacts, facts, () => {
     const all = [...facts.catalog.nodes()].flatMap(({ name, problems = [] }) =>
       problems.flatMap(deniedServices).map((service) => ({ service, node: name })),

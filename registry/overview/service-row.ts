@@ -14,7 +14,7 @@ export const instancesShownMax = 500;
 const tagsShownMax = 12;
 
 /** A service that a host defines, and that the cluster does not let it register. */
-export interface Denial {
+export interface DeniedService {
   readonly service: string;
   readonly node: string;
 }
@@ -26,7 +26,7 @@ export interface ServiceFacts {
   /** The slots of those whose checks have no result yet. */
   readonly unchecked?: ReadonlySet<string>;
   readonly expired: readonly JournalEntry[];
-  readonly denied?: readonly Denial[] | undefined;
+  readonly denied?: readonly DeniedService[] | undefined;
   readonly strip: readonly ConditionChange[];
   readonly flapsSince?: number | undefined;
   /** By slot: the instances that fail for proxies. */
@@ -132,7 +132,7 @@ export function judgedEntry({ name, slot, node, atMs, cause }: JournalEntry): Ju
   return { id: name, slot, node, state: 'gone', isServing: false, since: atMs || undefined, problem: () => cause };
 }
 
-function judgedDenial({ node }: Denial): Judged {
+function judgedDenial({ node }: DeniedService): Judged {
   const problem = (): string => 'the cluster does not allow this host to register the service';
   return { id: node, slot: `${node}~`, node, state: 'critical', isServing: false, since: undefined, problem };
 }

@@ -183,6 +183,8 @@ withEtcd('held instances are shown as such, and one command drops them', async (
   const { stdout } = await service('service show web');
   t.regex(stdout, /web-1 .*passing \(held\).*its lease has expired/);
   t.regex(stdout, /web-3 .*passing /, 'it is registered again');
+  t.like(await service('service wait web web-1 --timeout 0s'), { exitCode: 1 });
+  t.is((await service('service wait web')).stdout, 'answered web/web-3 at 10.0.0.3:80\n');
   t.is((await service('service release web web-1')).stdout, 'dropped web/web-1\n');
   t.is((await service('service deregister web web-2')).stdout, 'deregistered web/web-2\n');
   t.is((await service('service resolve web')).stdout, '10.0.0.3:80\n');

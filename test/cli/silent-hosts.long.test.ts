@@ -17,7 +17,7 @@ async function site(t: ExecutionContext) {
   const calls = (host: Machine, name: string) =>
     eventually(`${name} is a caller`, async () => {
       await (await fetch(`http://${host.endpoint}/v1/health/service/web`)).text();
-      return (await run('service callers web')).stdout.includes(name);
+      return (await run(`get /rollcall/usage/callers/${name}~host`)).stdout.includes('"name":"web"');
     });
   const fails = (count: number) =>
     eventually('the failure', async () => (await run('status')).stdout.includes(`up, ${count} failed`));

@@ -94,6 +94,7 @@ test('nobody is told to stop an instance that clients may still get', (t) => {
     'All 2 DNS responders and proxies have dropped it. Clients may use older answers for 5 s.',
   );
   t.regex(drainText(all, true), /No client gets it any more, so you can stop it\.$/);
+  t.regex(drainText({ ...all, hasOtherDatacenters: true }, true), /others may still use it/);
 });
 
 test('the services that do not fit beside the nodes are ok only if all of them are', (t) => {

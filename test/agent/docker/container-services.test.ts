@@ -327,5 +327,14 @@ test('a container whose check the agent cannot run gets one that stays critical'
   t.deepEqual(kinds('SERVICE_80_CHECK_CMD=true', 'SERVICE_CHECK_TCP=y'), ['tcp', 'unknown']);
   t.deepEqual(kinds('SERVICE_CHECK_HTPP=/'), ['unknown']);
   t.deepEqual(kinds('SERVICE_CHECK_SCRIPT=true', 'SERVICE_CHECK_HTTP=/'), ['http']);
-  t.deepEqual(kinds('SERVICE_CHECK_SCRIPT='), []);
+  t.deepEqual(kinds('SERVICE_CHECK_SCRIPT='), ['tcp']);
+});
+
+test('a TCP port of the host that nothing else checks gets the quiet check of the port', (t) => {
+  const targets = (container: Partial<FakeContainer>, other = {}) =>
+    mapped({ ports: published, ...container }, other).definitions[0]!.checks.map(({ target }) => target);
+  t.like(targets({}), [{ kind: 'tcp', port: 8080, isQuiet: true }]);
+  t.deepEqual(targets({ env: ['SERVICE_CHECK_TCP=false'] }), []);
+  t.deepEqual(targets({ ports: { '53/udp': '0.0.0.0:5353' } }), []);
+  t.deepEqual(targets({}, { internal: true }), []);
 });

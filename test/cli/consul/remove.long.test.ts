@@ -79,8 +79,9 @@ test('it says what it could not remove from Consul, and still cleans Rollcall', 
   await leaveBridge(both);
   await consul.stop();
   const refused = await mode('--remove');
-  t.regex(refused.stderr, /only the bridge's copies.*service db has no instance in Rollcall.*nothing was removed/s);
+  t.regex(refused.stderr, /service db has no instance in Rollcall.*cannot reach Consul.*nothing was removed/s);
   const gone = await mode('--remove', '--force');
+  t.regex((await mode('--remove')).stderr, /cannot reach Consul.*nothing was removed/s, 'also without copies');
   t.like(gone, { exitCode: 1, stdout: 'removed 1 instance of consul.sync from Rollcall\n' });
   t.regex(gone.stderr, /ECONNREFUSED.*\nError: Rollcall is clean, but Consul may still have nodes/);
 });

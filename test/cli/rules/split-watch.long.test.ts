@@ -53,8 +53,8 @@ async function deploy(t: ExecutionContext, service: string, canary: RequestListe
   await run(`service split ${service} new=0`);
 }
 
-function sendRequests(t: ExecutionContext, service: string): void {
-  const way = service in routePorts ? { port: routePorts[service], agent: false } : { port: proxyPort };
+function sendRequests(t: ExecutionContext, service: string, { isRouted = service in routePorts } = {}): void {
+  const way = isRouted ? { port: routePorts[service], agent: false } : { port: proxyPort };
   const target = { host: '127.0.0.1', ...way, headers: { host: `${service}.service.rollcall.internal` } };
   const send = () => get({ ...target, signal: AbortSignal.timeout(1_500) }, (it) => it.resume()).on('error', () => {});
   const timer = setInterval(send, 20);
@@ -117,13 +117,14 @@ test('without traffic, there is no verdict, and the split is rolled back', async
   t.regex(stderr, /Error: no verdict: new: too little traffic to judge.*; rolled back: quiet has the split new=0\n/);
 });
 
-test('connections approve no canary, but the requests of the same route do', async (t) => {
+test('connections approve no canary, but requests do', async (t) => {
   await deploy(t, 'routed', works);
   sendRequests(t, 'routed');
+  await eventually('traffic', async () => /summed/.test((await run('service traffic routed --duration 1s')).stdout));
   const blind = await run('service split routed new=50 --watch 12s');
   t.is(blind.exitCode, 1);
   t.regex(blind.stderr, /--protocol http.*Error: no verdict: new: no error statuses can be seen.*rolled back/s);
-  await run('service rules set routed --protocol http');
+  sendRequests(t, 'routed', { isRouted: false });
   const { exitCode, stderr, stdout } = await run('service split routed new=50 --watch 12s');
   t.is(exitCode, 0, stderr);
   t.regex(stdout, /the split new=50 stays/);
