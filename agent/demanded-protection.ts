@@ -20,7 +20,7 @@ export interface DemandedProtectionOptions {
   readonly acls: HostAcls | undefined;
   /** Where the API listens. */
   readonly places: readonly ListenAddress[];
-  readonly hasClusterTls: boolean;
+  readonly hasClusterTls: () => boolean;
   readonly log: Logger;
   readonly onProblems: (problems: readonly string[]) => void;
 }
@@ -63,7 +63,7 @@ export class DemandedProtection {
     // As in Consul, this says nothing about a port for plain HTTP beside them.
     if (protection === 'client certificates') return secure.length > 0 && secure.every(asksForCertificate);
     if (protection === 'HTTPS only') return places.every(({ path, tls }) => path !== undefined || tls !== undefined);
-    return hasClusterTls;
+    return hasClusterTls();
   }
 }
 

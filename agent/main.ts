@@ -38,9 +38,8 @@ import { probeLookup } from './checks/probe-lookup.ts';
 import { watchClock } from './clock-watch.ts';
 import { type DataDirectory, openDataDirectory } from './data-directory.ts';
 import { checkDatacenter } from './datacenter-check.ts';
-import { openDefinitionDirectory } from './definitions/definition-directory.ts';
-import { DemandedProtection } from './demanded-protection.ts';
 import { startContainers } from './docker/docker-options.ts';
+import { filesProtection, followFiles } from './follow-files.ts';
 import { lookForFormerId, savedNodeId } from './former-id.ts';
 import { apiDescriptors, type HttpListener, listenHttp, waitsLimit } from './listen.ts';
 import { ConsulFigures } from './monitoring/consul-figures.ts';
@@ -150,12 +149,7 @@ async function serve(setup: Setup): Promise<RunningRole> {
       (stopping ??= Promise.all([opened.stop({ handsOver }), handsOver || api?.leave()]).then(() => {}));
     closers.add(() => stopServices(expectsRestart() && values.dataDir !== '' && !values.leaveOnTerminate));
     await setup.acls?.logins.start();
-    const protection = new DemandedProtection({
-      ...setup,
-      places: httpPlaces,
-      hasClusterTls: setup.client.endpoints.every((url) => /^(?:https|unix)/.test(url)),
-      onProblems: (problems) => setup.problems.set('protection', problems),
-    });
+    const protection = values.configDir === '' ? undefined : filesProtection(setup);
     api = serveApi({
       ...setup,
       agent: opened.agent,
@@ -165,7 +159,7 @@ async function serve(setup: Setup): Promise<RunningRole> {
       deregister: () => stopServices(false),
     });
     closers.add(() => api.close({ hasSuccessor: expectsRestart() && listeners.every(({ isKept }) => isKept) }));
-    await followFiles(setup, opened, protection);
+    if (protection) await followFiles(setup, opened, protection);
     // With other roles, startRoles does it when the last has started.
     if (!setup.isStarting()) await collectGarbage();
     api.serve();
@@ -260,30 +254,6 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
   });
   if (data.files !== undefined) registerDiskMetrics(metrics, data.files);
   return opened;
-}
-
-async function followFiles(
-  { clock, closers, data, log, values }: Setup,
-  opened: OpenedAgent,
-  protection: DemandedProtection,
-): Promise<void> {
-  if (values.configDir === '') return;
-  const { last } = data.fileVersions;
-  const directory = await openDefinitionDirectory({
-    directory: values.configDir,
-    clock,
-    log,
-    onFiles(files) {
-      opened.setFiles(files);
-      protection.set(opened.agent.files.demands);
-    },
-    ...(opened.agent.services().length + last.size === 0 ? {} : { earlier: last.keys() }),
-  });
-  closers.own(directory);
-  opened.agent.reload = async () => {
-    const failure = await directory.reload();
-    return failure === undefined ? opened.agent.files.errors : [failure];
-  };
 }
 
 /** The first writes to the cluster, once that has `accepted` this host. Resolves when the containers are known. */

@@ -22,7 +22,7 @@ interface AccessParts {
   readonly listeners: readonly HttpListener[];
   readonly log: Logger;
   readonly metrics: MetricsRegistry;
-  readonly protection: DemandedProtection;
+  readonly protection: DemandedProtection | undefined;
   readonly registry: RegistryReader;
   readonly tokens: TokenSource;
 }
@@ -37,7 +37,7 @@ export function openAccess({ acls, listeners, log, metrics, protection, registry
   }
   const access = new ApiAccess({ acls, tokens, isOpenPort, protection });
   tokens.onChange = () => access.tokensChanged();
-  protection.onRefusal = () => access.tokensChanged();
+  if (protection) protection.onRefusal = () => access.tokensChanged();
   const catalog = (): Catalog => registry.resolver.status.catalog;
   if (acls) metrics.audience = audienceOf(acls, catalog, (client) => access.rightsOf(client));
   return access;

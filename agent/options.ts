@@ -51,7 +51,7 @@ export const options = defineOptions({
     defaultText: '$XDG_STATE_HOME/rollcall/nodes/<node>',
   },
   'leave-on-terminate': flag(
-    'deregister the services on SIGTERM as well as on SIGINT; by default, an agent leaves them registered for --lease-ttl, so that a restart causes no gap',
+    'deregister the services on SIGTERM as well as on SIGINT; by default, an agent that is given a --data-dir leaves them registered for --lease-ttl, so that a restart causes no gap',
   ),
   'leave-exit-code': {
     kind: 'integer',

@@ -35,7 +35,8 @@ const renewTimeoutMs = 2000;
 
 export interface ApiParts extends ManagementParts, Pick<AgentSettings, 'tokens'> {
   readonly listeners: readonly HttpListener[];
-  readonly protection: DemandedProtection;
+  /** Only an agent with definition files has it. */
+  readonly protection?: DemandedProtection | undefined;
   /** See `SharedParts`. */
   readonly isStarting: () => boolean;
 }

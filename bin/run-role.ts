@@ -87,17 +87,21 @@ async function run(name: ServingName, argv: readonly string[], context: RunConte
   shell.onStopSignal((signal) => sockets?.leave(signal));
   leaving.signal.addEventListener('abort', () => sockets?.leave('SIGINT'));
   if (earlySignal !== undefined) sockets?.leave(earlySignal);
-  const { leaveExitCode = 0, leaveOnTerminate } = loaded.values as Partial<LeaveValues>;
+  const lacksDataDir = hasAgent && !loaded.origins.has('data-dir');
+  // Such an agent is often in a container that does not come back, where the default directory ends with it.
+  const leaves = lacksDataDir && !loaded.origins.has('leave-on-terminate');
+  const values = leaves ? { ...loaded.values, leaveOnTerminate: true } : loaded.values;
+  const { leaveExitCode = 0, leaveOnTerminate } = values as Partial<LeaveValues>;
   const flagOf = (place: string): string | undefined => flagWith(place, loaded.values);
   const awaited = name === 'server' ? undefined : new AwaitedAddresses({ ...environment, hasAddress, flagOf });
   bindEarly(awaited);
   const start = async (): Promise<RunningRole> => {
-    const lacksDataDir = hasAgent && !loaded.origins.has('data-dir');
-    const defaults = lacksDataDir ? { dataDir: defaultDataDir(loaded.values as never, shell.env) } : undefined;
-    if (defaults) log.info('using the default --data-dir', defaults);
-    return module
-      .start({ ...loaded.values, ...defaults } as never, environment)
+    const defaults = lacksDataDir ? { dataDir: defaultDataDir(values as never, shell.env) } : undefined;
+    const role = await module
+      .start({ ...values, ...defaults } as never, environment)
       .catch((error: unknown) => startProxyInstead(error, withoutOwn(shell.env, table, prefixes), environment));
+    if (defaults) log.info('using the default --data-dir', defaults);
+    return role;
   };
   const patience = sockets && context.clock.after(inheritedMsMax, () => sockets.dropUnused());
   const exitCode = await supervise({

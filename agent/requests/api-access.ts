@@ -36,7 +36,7 @@ export interface ApiAccessOptions {
    * address, a Unix socket, or a port that asks for certificates.
    */
   readonly isOpenPort: boolean;
-  readonly protection?: Pick<DemandedProtection, 'refusal'>;
+  readonly protection?: Pick<DemandedProtection, 'refusal'> | undefined;
 }
 
 export type ApiClient = Pick<IncomingMessage, 'headers' | 'socket' | 'url'>;
