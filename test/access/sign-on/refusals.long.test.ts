@@ -210,3 +210,14 @@ test.serial('a login ends when its session expires, and the audit log has the su
   t.regex(readFileSync(audit, 'utf8'), /"call":"txn","user":"anna","subject":"1"/);
   t.regex(readFileSync(audit, 'utf8'), /"subject":"1".*"targetUser":"rollcall-login-anna-/);
 });
+
+test.serial('sign-on set with the same issuer keeps the settings that it is not given', async (t) => {
+  const { core } = await signOnSite(t, 1);
+  const shown = async () => JSON.parse(await core.run('sign-on', 'show', '-w', 'json'));
+  await core.run('sign-on', 'set', '--groups-claim=roles');
+  const before = await shown();
+  await core.run('sign-on', 'set', `--issuer=${before.issuer}`, '--scopes=email');
+  t.deepEqual(await shown(), { ...before, groupsClaim: 'roles', hasSecret: true, scopes: ['email'] });
+  await core.run('sign-on', 'set', '--client-secret-file=');
+  t.false((await shown()).hasSecret);
+});
