@@ -216,7 +216,8 @@ guideTest(
     t.regex(await hasVoters(first, 3), new RegExp(`core-2, https://${successor.local(successor.address)}:2380`));
     await follow(first, replace[2], { retry: true });
 
-    await follow(first, remove[0]);
+    await t.throwsAsync(follow(first, remove[0]), { message: /host-4 is running.*--force/ });
+    await follow(first, remove[0], { fill: { 'forget host-4': 'forget --force host-4' } });
     t.notRegex(await first.run('rollcall node list'), /host-4/);
 
     await host.process('host').end('SIGTERM');
