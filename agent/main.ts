@@ -270,7 +270,7 @@ async function publish(setup: Setup, opened: OpenedAgent, accepted: Promise<void
   const containers = startContainers(engineSocket, values, parts);
   let hasSources = false;
   const expected = () => (hasSources ? opened.agent.publisher.expectedServices() : undefined);
-  registry.include(opened.begin(Promise.all([containers, accepted])).written, expected);
+  registry.include(opened.begin(containers, accepted).written, expected);
   closers.own(await containers);
   hasSources = true;
 }

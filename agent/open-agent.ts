@@ -57,7 +57,7 @@ export interface OpenedAgent {
    * Gets a lease; until then, nothing is written to the cluster. Publishes once `sourcesRead` has
    * resolved, because services that are missing then are deregistered.
    */
-  begin(sourcesRead: Promise<unknown>): Registrar;
+  begin(sourcesRead: Promise<unknown>, accepted?: RegistrarOptions['accepted']): Registrar;
   /** `handsOver`: the registrations stay for the next agent. Never rejects. */
   stop(options: { readonly handsOver: boolean }): Promise<void>;
 }
@@ -113,7 +113,7 @@ export function openAgent(options: OpenAgentOptions): OpenedAgent {
       fileVersions.save(agent.files.set(contents));
       void memory.changed();
     },
-    begin(sourcesRead) {
+    begin(sourcesRead, accepted) {
       const place = (): HolderHost => ({
         ...options.machine,
         mayBeCopy: options.mayBeCopy,
@@ -123,6 +123,7 @@ export function openAgent(options: OpenAgentOptions): OpenedAgent {
       const onDenied = (keys: readonly string[]): void => agent.problems.set('rights', deniedProblems(keys));
       const started = new Registrar({
         ...options,
+        accepted,
         leaseTtlSeconds: Math.ceil(leaseTtlMs / 1000),
         journal,
         holder,

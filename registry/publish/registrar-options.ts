@@ -19,6 +19,8 @@ export interface Inheritance {
 }
 
 export interface RegistrarOptions extends TaskEnvironment, Pick<InstanceDrainsOptions, 'isCopy' | 'isShuttingDown'> {
+  /** No record is written before it has resolved. */
+  readonly accepted?: Promise<void> | undefined;
   readonly service: Service;
   readonly leaseTtlSeconds: number;
   /** That of the process, which closes it; default: one of its own. */

@@ -99,9 +99,14 @@ export class Registrar {
       wanted: this.#wantedRecords,
       published: this.#published,
     });
+    let isAccepted = options.accepted === undefined;
+    void options.accepted?.then(() => {
+      isAccepted = true;
+      this.#task.want();
+    });
     this.#task = new Task(options, {
       name: 'register the instances',
-      isReady: () => this.#lease.id !== undefined && this.#wantedRecords.all !== undefined,
+      isReady: () => isAccepted && this.#lease.id !== undefined && this.#wantedRecords.all !== undefined,
       run: () => this.#run(),
       isReported: (error) => this.#noteRefusal(error),
     });
