@@ -10,6 +10,8 @@ import { bypassOf } from './container-networks.ts';
 import type { ContainerRules, ContainerServices } from './container-services.ts';
 import type { InspectedContainer } from './inspected-container.ts';
 
+type PlainNames = NonNullable<GuardedContainer['plainNames']>;
+
 /** The addresses behind docker_gwbridge are an entry of their own, because no other machine sees them. */
 export function guardedContainers(
   container: InspectedContainer,
@@ -23,16 +25,29 @@ export function guardedContainers(
   const offers = offersOf(container, registered, { ownAddresses: [...addresses, ...hidden], isInternal: internal });
   const cause = bypassOf(container, hostAddress?.());
   const bypass = cause && `container ${name} ${cause}`;
-  const gaps = gapsOf(name, registered, bypass);
+  const plainNames = plainNamesOf(registered);
+  const gaps = gapsOf(registered, plainNames, bypass);
   const names = [...variables].flatMap(([key, value]) => (/^SERVICE_(\d+_)?NAME$/i.test(key) && value) || []);
   const callers = names.map(labelOfService);
   // Callers are admitted by their address, so a container without one of its own cannot be a caller.
   const isRefused = isRunning && callers.length > 0 && addresses.length + hidden.length === 0;
   const refusal = isRefused && { refusedCallers: { container: name, names: [...new Set(callers)] } };
   return [
-    { addresses, isRouted: internal, callers: addresses.length > 0 ? callers : [], offers, gaps, bypass, ...refusal },
-    { addresses: hidden, isRouted: false, callers, offers: [], gaps: [] },
-  ].filter((it) => 'refusedCallers' in it || it.addresses.length + it.offers.length + it.gaps.length > 0);
+    {
+      addresses,
+      isRouted: internal,
+      callers: addresses.length > 0 ? callers : [],
+      offers,
+      gaps,
+      bypass,
+      plainNames,
+      ...refusal,
+    },
+    { addresses: hidden, isRouted: false, callers, offers: [], gaps: [], plainNames: [] },
+  ].filter(
+    (it) =>
+      'refusedCallers' in it || it.addresses.length + it.offers.length + it.gaps.length + it.plainNames.length > 0,
+  );
 }
 
 /**
@@ -59,16 +74,18 @@ function offersOf(
 }
 
 /** `bypass` says how the container's network avoids the guard, which opens a gap for each of its services. */
-function gapsOf(container: string, { services, suffixed }: ContainerServices, bypass: string | undefined): Gap[] {
-  const gaps = services.flatMap(({ definition: { address: host, port, service } }): Gap[] =>
-    bypass ? [{ service: labelOfService(service), text: bypass, instance: { host, port } }] : [],
-  );
-  // With several ports, `web` is registered as `web-80` and so on, which an intention for `web` does not cover.
-  for (const [port, plain] of suffixed) {
-    const [service, withPort] = [labelOfService(plain), labelOfService(`${plain}-${port}`)];
-    if (services.some((it) => labelOfService(it.definition.service) === service)) continue;
-    const text = `container ${container} registers port ${port} as ${withPort}, which has no intention: set SERVICE_${port}_NAME`;
-    gaps.push({ service, text, unless: withPort });
-  }
-  return gaps;
+function gapsOf({ services }: ContainerServices, plainNames: PlainNames, bypass: string | undefined): Gap[] {
+  if (bypass === undefined) return [];
+  return services.flatMap(({ definition: { address: host, port, service } }) => {
+    const label = labelOfService(service);
+    const labels = [label, ...plainNames.flatMap(([suffixed, plain]) => (suffixed === label ? plain : []))];
+    return labels.map((each) => ({ service: each, text: bypass, instance: { host, port } }));
+  });
+}
+
+/** A container that gives one port the plain name has chosen its names. */
+function plainNamesOf({ services, suffixed }: ContainerServices): PlainNames {
+  const own = services.map(({ definition }) => labelOfService(definition.service));
+  const pairs = [...suffixed].map(([port, name]) => [labelOfService(`${name}-${port}`), labelOfService(name)] as const);
+  return pairs.filter(([, plain]) => !own.includes(plain));
 }

@@ -38,8 +38,6 @@ export interface Gap {
   readonly text: string;
   /** The instance that does not count as guarded, as it is registered. An empty host stands for that of the machine. */
   readonly instance?: { readonly host: string; readonly port: number };
-  /** The gap does not count while this service has an intention. */
-  readonly unless?: string;
 }
 
 /** A container that has processes. */
@@ -54,8 +52,21 @@ export interface GuardedContainer {
   /** The ports that lead to its services, besides the registered ones. */
   readonly offers: readonly Offer[];
   readonly gaps?: readonly Gap[];
+  /** For `web-80`, which got its suffix because the container has several ports: `web`. Both are labels. */
+  readonly plainNames?: readonly (readonly [suffixed: string, plain: string])[];
   /** The text of a gap for any instance at its addresses, whoever has registered it. */
   readonly bypass?: string | undefined;
+}
+
+/** A second port must not take a container out of its intention, so that of `web` covers `web-80` unless that has its own. */
+export function underPlainNames(
+  offers: readonly Offer[],
+  containers: readonly GuardedContainer[],
+  hasIntention: (service: string) => boolean,
+): readonly Offer[] {
+  const names = containers.flatMap(({ plainNames = [] }) => plainNames);
+  const covering = new Map(names.filter(([suffixed, plain]) => hasIntention(plain) && !hasIntention(suffixed)));
+  return offers.map((offer) => ({ ...offer, service: covering.get(offer.service) ?? offer.service }));
 }
 
 /** Throws a UsageError. */

@@ -13,6 +13,7 @@ import {
   departedKeptMs,
   distinct,
   type GuardedContainer,
+  underPlainNames,
 } from './callers.ts';
 import { callsViaOf } from './calls-via.ts';
 import type { Reads } from './footing.ts';
@@ -180,7 +181,8 @@ export class Knowledge {
         : [],
     );
     const declared = declaredCallers([...this.#survey.callers, ...idle], containers);
-    const all = hasGuard ? [...local.offers(), ...containers.flatMap(({ offers }) => offers)] : [];
+    const offered = hasGuard ? [...local.offers(), ...containers.flatMap(({ offers }) => offers)] : [];
+    const all = underPlainNames(offered, containers, (service) => this.#intentions.has(service));
     const wanted = [...all, ...(hasGuard ? this.saved.claims : [])].filter((it) => this.#intentions.has(it.service));
     const names = distinct([...declared.map(({ name }) => name), ...wanted.map(({ service }) => service)]);
     const doubted = names.filter((name) => !allows(name));
@@ -218,7 +220,7 @@ export class Knowledge {
       offers: all.filter(isPermitted),
       claims: claims.filter(isPermitted),
       reserved: [...ports.map((port) => ({ address: '', port })), ...survey.ownPlaces],
-      gaps: containerGaps(containers, claims).filter(({ unless = '' }) => !this.#intentions.has(unless)),
+      gaps: containerGaps(containers, claims),
       leads: guard?.leads ?? [],
       tolerated: this.saved.tolerated ?? [],
       via: callsViaOf(callsVia, { ...survey, byName }, hasGuard && !guard.knowsVia),

@@ -158,6 +158,18 @@ test('a container is guarded at all its ports, and a caller loses its access wit
   await change(world, 'allow report db');
   await change(world, 'mode db enforce');
   t.deepEqual(await surprises(world.machine, both(false)), []);
+  await echo(data.machine, [6432, 9187]);
+  engine.run({
+    name: 'pg2',
+    env: ['SERVICE_NAME=db'],
+    ports: { '80/tcp': '0.0.0.0:6432', '9187/tcp': '0.0.0.0:9187' },
+  });
+  const suffixed = (passes) => [6432, 9187].map((port) => ({ host: data.address, port, passes }));
+  await world.shows(keys, /~6432.*~9187/s);
+  t.deepEqual(
+    [await surprises(world.machine, suffixed(false)), await surprises(apps[0].machine, suffixed(true))],
+    [[], []],
+  );
   const [one, two] = await Promise.all(apps.map(({ machine }, at) => session(machine, `app${at}`, plain)));
 
   const token = (await world.run('join-token create --services=web')).trim();

@@ -215,15 +215,17 @@ test('a container from a file of 0.5.0 is registered, and has a gap until its ne
   t.true(await eventually('no gap', () => gaps().length === 0));
 });
 
-test('a name that got a suffix leaves a gap for the plain name, unless a port has that', async (t) => {
+test('a name that got a suffix keeps its plain name for intentions, unless a port has that', async (t) => {
   const engine = await startFakeEngine(t);
   const ports = { '80/tcp': '0.0.0.0:5432', '80/udp': '0.0.0.0:5432', '9187/tcp': '0.0.0.0:9187' };
   engine.set({ name: 'books', env: ['SERVICE_NAME=ledger', 'SERVICE_9187_NAME=metrics'], ports });
   engine.set({ name: 'named', env: ['SERVICE_NAME=shop', 'SERVICE_80_NAME=shop'], ports });
   engine.set({ name: 'alone', env: ['SERVICE_NAME=web-80'], ports: { '80/tcp': '0.0.0.0:80' } });
-  const { gaps } = await follow(t, engine);
-  const text = 'container books registers port 80 as ledger-80, which has no intention: set SERVICE_80_NAME';
-  t.deepEqual(gaps(), [{ service: 'ledger', text, unless: 'ledger-80' }]);
+  const { seen } = await follow(t, engine);
+  t.deepEqual(
+    seen.guarded.flatMap(({ plainNames }) => plainNames),
+    [['ledger-80', 'ledger']],
+  );
 });
 
 test('a rootless container has no address and is no caller, but its published port is registered', async (t) => {
