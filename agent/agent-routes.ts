@@ -27,7 +27,7 @@ import { type HotAnswer, HotAnswers } from './api/hot-answers.ts';
 import { addKvRoutes } from './api/kv-routes.ts';
 import { addRunRoutes } from './api/run-routes.ts';
 import { addServiceRoutes } from './api/service-routes.ts';
-import { addSessionRoutes, type SessionChecks } from './api/session-routes.ts';
+import { addSessionRoutes, type SessionChecks, type SessionRoutesOptions } from './api/session-routes.ts';
 import { addStatusRoutes, type ClusterStatus } from './api/status-routes.ts';
 import { addTxnRoutes, type TxnRoutesOptions } from './external/txn-routes.ts';
 import type { ConsulUpstream } from './forward/consul-upstream.ts';
@@ -59,6 +59,7 @@ export interface AgentRoutesOptions extends ControlOptions, Pick<GuardOptions, '
   readonly upstream?: ConsulUpstream | undefined;
   readonly transactions: TxnRoutesOptions['transactions'];
   readonly sessionChecks: SessionChecks;
+  readonly refusalOfSessions?: SessionRoutesOptions['refusalOfSessions'];
   readonly dashboard: { addRoutes(router: Routes): void };
   readonly browsers: BrowserPolicy;
   readonly access: ApiAccess;

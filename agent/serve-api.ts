@@ -21,6 +21,7 @@ import type { DemandedProtection } from './demanded-protection.ts';
 import { CatalogRoom } from './external/catalog-room.ts';
 import { ExternalNodes } from './external/external-nodes.ts';
 import { Transactions } from './external/transactions.ts';
+import { splitLockCheck } from './forward/split-locks.ts';
 import { ConsulKv } from './kv/consul-kv.ts';
 import { endsWithNodeMs } from './kv/session.ts';
 import type { HttpListener } from './listen.ts';
@@ -125,6 +126,7 @@ export function serveApi(parts: ApiParts): AgentApi {
     transactions: new Transactions({ ...catalogParts, datacenter, store: kv.store }),
     browsers: new BrowserPolicy({ corsOrigins: values.cors, hostWhitelist: values.hostWhitelist }),
     sessionChecks: nodes,
+    refusalOfSessions: splitLockCheck({ clock, registry, service: client }),
   });
   return {
     routes: routes.declarations,

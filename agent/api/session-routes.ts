@@ -36,9 +36,12 @@ export interface SessionChecks extends NodeStates {
 
 export interface SessionRoutesOptions extends KvRoutesOptions {
   readonly checks: SessionChecks;
+  /** Resolves with the reason why this host must create no session now. */
+  readonly refusalOfSessions?: (() => Promise<string | undefined>) | undefined;
 }
 
-export function addSessionRoutes(router: Routes, { kv, polls, bodies, checks }: SessionRoutesOptions): void {
+export function addSessionRoutes(router: Routes, options: SessionRoutesOptions): void {
+  const { kv, polls, bodies, checks, refusalOfSessions } = options;
   const { sessions } = kv;
   const waits = new KvWaits(kv, polls);
   const list = async (
@@ -87,6 +90,8 @@ export function addSessionRoutes(router: Routes, { kv, polls, bodies, checks }: 
     const node = await checks.nodeNamed(read.settings.node);
     await callerOf(context).whenKnown();
     callerOf(context).permit(toWrite('session', node));
+    const refusal = refusalOfSessions && (await askedKv(kv.node, refusalOfSessions));
+    if (refusal !== undefined) throw new Refusal(500, refusal);
     const problem = await problemOf({ ...read.settings, node });
     if (problem !== undefined) throw new Refusal(400, problem);
     // In a secured cluster, the agent of another node may lack the right to see its sessions.

@@ -154,6 +154,24 @@ test('leave removes a host before it answers, and force-leave one that is gone, 
   t.deepEqual([await membersOf(a), (await ask(a, 'GET health/service/db')).json], [['a 1'], []]);
 });
 
+withTools('consul')('a host makes no session while another keeps its locks in Consul', async (t) => {
+  const site = await startBridgedSite(t);
+  await site.bridge();
+  const [moved, other] = await Promise.all([site.host('a', `--consul-forward=${site.consul.url}`), site.host('b')]);
+  const create = () =>
+    other.put('session/create').then(
+      () => 'made',
+      ({ message }) => message,
+    );
+
+  const refusal = await eventually('a refusal', () => create().then((it) => it !== 'made' && it));
+
+  t.regex(refusal, /a keeps its locks in Consul/);
+
+  await moved.running.end('SIGINT');
+  await comesTo(create, 'made');
+});
+
 withTools('consul')('a node keeps its id from Consul, and has its region', async (t) => {
   const site = await startBridgedSite(t);
   await Promise.all([site.consul.joinAgent('a'), site.bridge()]);
