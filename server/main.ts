@@ -137,8 +137,15 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningMember>
   const names = config.srvResolver === '' ? systemNames() : await serverNames(config.srvResolver);
   const peerTls = await openPeerTls(config.peerTls, names, environment);
   const links = new PeerLinks({ config, names, tls: peerTls.dialer, environment, metrics });
+  const peerPort = {
+    addresses: config.listenPeers.map((url) => listenAddress(url, peerTls.listener, environment)),
+    whyNoMember: peerTls.whyNoMember,
+    versions: () => versions,
+    clock,
+    log,
+  };
   const forcing = config.forceNewCluster
-    ? forcedStart(files.forceMark, planEnvironment(config, names, environment, peerTls.dialer))
+    ? forcedStart(files.forceMark, peerPort, planEnvironment(config, names, environment, peerTls.dialer))
     : undefined;
   let isFirstStart = false;
   const node = await openCoreNode({
@@ -208,16 +215,8 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningMember>
     transport = links.connect(node);
     served = await serveClients(setup, { node, transport, dashboard, joined });
     pages = await openDashboardPort(dashboard, setup, environment);
-    peers = await openPeerPort({
-      addresses: config.listenPeers.map((url) => listenAddress(url, peerTls.listener, environment)),
-      clusterId: node.identity.clusterId,
-      transport,
-      whyNoMember: peerTls.whyNoMember,
-      versions: () => versions,
-      members: () => node.membership.members,
-      clock,
-      log,
-    });
+    const { clusterId } = node.identity;
+    peers = await openPeerPort({ ...peerPort, clusterId, transport, members: () => node.membership.members });
   } catch (error) {
     await joined?.close();
     dashboard.close();

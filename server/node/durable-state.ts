@@ -43,7 +43,7 @@ export interface Bootstrap {
 export interface Forcing {
   readonly wallMs: number;
   /** Rejects with a StartError if the other members must stay. */
-  check(identity: Identity, others: readonly MemberRow[]): Promise<void>;
+  check(identity: Identity, members: readonly MemberRow[]): Promise<void>;
 }
 
 export interface DurableState {
@@ -252,10 +252,7 @@ async function standAlone(
   }
   const [identity, known] = [decodeIdentity(metadata), knownMembers(stored, entries)];
   const fork = standalone(identity.memberId, known, { hardState, lastIndex: log.last.index, wallMs });
-  await check(
-    identity,
-    known.filter(({ id }) => id !== identity.memberId),
-  );
+  await check(identity, known);
   await appendDurably(log, fork);
   return { entries: [...entries, ...fork.entries], hardState: fork.hardState };
 }

@@ -82,7 +82,7 @@ test('one member of a lost cluster becomes a cluster of its own with all of the 
   t.is((await membersOf(cluster.client([survivor!.endpoint]))).length, 1);
 });
 
-test('a member does not leave a cluster that has its majority, and its next start ignores the setting', async (t) => {
+test('a member does not leave another one that runs, and its next start ignores the setting', async (t) => {
   t.timeout(120_000);
   const cluster = await TestCluster.start(t, 3);
   const [first, second] = cluster.members;
@@ -92,7 +92,22 @@ test('a member does not leave a cluster that has its majority, and its next star
   const forced = spawnRollcall(t, [...memberArgs(first!), `--initial-cluster=${cluster.initialCluster}`, force]);
 
   t.is((await forced.ended).code, 1);
-  t.regex(forced.output(), /the majority is not lost, because these members run: n2\./);
+  t.regex(forced.output(), /stop all other members first; these run: n2\./);
   await cluster.startMember(first!, [force]);
   t.is((await membersOf(cluster.client([first!.endpoint]))).length, 3);
+});
+
+test('members that start together with the setting do not become a cluster each', async (t) => {
+  t.timeout(120_000);
+  const cluster = await TestCluster.start(t, 3);
+  for (const member of cluster.members) await member.process!.end('SIGTERM');
+
+  const flags = [`--initial-cluster=${cluster.initialCluster}`, force];
+  const forced = cluster.members.map((member) => spawnRollcall(t, [...memberArgs(member), ...flags]));
+
+  // On a busy machine, one may be so early that it is alone.
+  const count = (has) => forced.filter(has).length;
+  const isDecided = ({ child, readyLines }) => child.exitCode !== null || readyLines.length > 0;
+  await eventually('all have decided', () => count(isDecided) === 3);
+  t.true(count(({ readyLines }) => readyLines.length > 0) <= 1);
 });
