@@ -81,8 +81,6 @@ function mayUse(report: UsageRecord, { home, instances }: SilentQuestion): boole
   const reachesUs = ({ datacenter = report.datacenter, fallbacks = [] }: Use): boolean =>
     [datacenter, ...fallbacks].some((name) => (ours === undefined ? name !== report.datacenter : name === ours));
   const uses = [...report.uses, ...report.missing].filter((use) => labels.has(use.name) && reachesUs(use));
-  // A process that has stopped answers nobody, but its direct clients keep their lists.
-  if (report.isStopped) return uses.some(({ direct }) => direct !== undefined);
   const readsAll = report.scanners.some(({ isOngoing, name }) => isOngoing && !isScraper(name));
   return uses.length > 0 || (home === undefined && labels.size > 0 && (readsAll || report.overflowMs !== undefined));
 }
