@@ -48,9 +48,11 @@ export const snapshotSave = defineVerb({
     out.write(`Snapshot saved at ${path}\n`);
     if (version !== '') out.write(`Server version ${version}\n`);
     if (keep === 0 || stale) return 0;
-    const { removed, damaged } = await orExit(pruneBackups(target, path, keep), exitCodes.io);
+    const { removed, damaged, ahead } = await orExit(pruneBackups(target, path, keep), exitCodes.io);
     for (const file of removed) out.write(`Removed ${file}\n`);
     for (const file of damaged) out.complain(`Warning: ${file} is damaged or unreadable, and does not count`);
+    for (const file of ahead)
+      out.complain(`Warning: ${file} stays, because it has a later revision: the cluster may have lost its data`);
     return 0;
   },
 });

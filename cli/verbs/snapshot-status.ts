@@ -1,9 +1,8 @@
 // `snapshot status`: summarizes a snapshot file in the formats of etcdutl. Needs only the file.
 
 import { unreachable } from '../../common/runtime/assert.ts';
-import { openFileAccess } from '../../common/snapshot/bbolt/file-access.ts';
-import { withoutHash } from '../../common/snapshot/integrity-hash.ts';
-import { type SnapshotStatus, snapshotStatus as statusOf } from '../../common/snapshot/snapshot-status.ts';
+import type { SnapshotStatus } from '../../common/snapshot/snapshot-status.ts';
+import { readSnapshotStatus } from '../etcd/backup-directory.ts';
 import { badArgs, orExit } from '../exit-error.ts';
 import { sizeText } from '../format/go-number.ts';
 import { textTable } from '../format/text-table.ts';
@@ -18,20 +17,11 @@ export const snapshotStatus = defineVerb({
   async run({ args, session }) {
     const [path, ...others] = args;
     if (path === undefined || others.length > 0) throw badArgs('snapshot status requires exactly one argument');
-    const status = await orExit(readStatus(path));
+    const status = await orExit(readSnapshotStatus(path));
     session.out.write(statusText(status, session.printer.format));
     return 0;
   },
 });
-
-async function readStatus(path: string): Promise<SnapshotStatus> {
-  const file = await openFileAccess(path);
-  try {
-    return await statusOf(withoutHash(file));
-  } finally {
-    await file.close();
-  }
-}
 
 function statusText(status: SnapshotStatus, format: OutputFormat): string {
   const { hash, revision, totalKeys, totalBytes, version } = status;

@@ -28,6 +28,18 @@ test('snapshots come from an endpoint that answers, go to standard output, and t
   t.regex(saved.stderr, /2003.* is damaged/);
 });
 
+test('the backup of a cluster that has lost its data removes no backup of the one before', async (t) => {
+  const [[before, empty], directory] = [await Promise.all([startCoreNode(t), startCoreNode(t)]), memoryDirectory(t)];
+  const run = (endpoint, ...args) => runToEnd(['--endpoints', endpoint, '--command-timeout=20s', ...args]);
+  await run(before, 'put', 'order', '4711');
+  await run(before, 'snapshot', 'save', '--keep=1', directory);
+
+  const { stderr } = await run(empty, 'snapshot', 'save', '--keep=1', directory);
+
+  t.is(readdirSync(directory).length, 2);
+  t.regex(stderr, /stays, because it has a later revision/);
+});
+
 test('a directory without --keep is refused before any member is asked', async (t) => {
   const directory = memoryDirectory(t);
   const [closed] = await freePorts(1);
