@@ -10,8 +10,9 @@ export const hiddenPath = '<not shown, as it may be the secret itself>';
 const secretCharsMin = 4;
 const usualName = /^[^\n]*\.(?:crt|env|json|jwt|key|pem|token|txt)$/;
 
+/** The file of a certificate often has its key too. */
 export function namesSecretFile(option: string): boolean {
-  return /(?:^|-)(?:key|(?:join|jwt|key|password|secret|token)-file)$/.test(option);
+  return /(?:^|-)(?:cert|key|kubeconfig|(?:cert|join|jwt|key|password|secret|token)-file)$/.test(option);
 }
 
 /** The text if it is too short for a secret, or like a path: it has a usual ending, or its first part exists. Otherwise `hiddenPath`. */

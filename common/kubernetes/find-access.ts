@@ -8,6 +8,7 @@ import { formatHostPort } from '../config/host-port.ts';
 import { defineOptions, type OptionValues } from '../config/option.ts';
 import { rowsIn } from '../config/option-rows.ts';
 import { FileProblem } from '../files/file-problem.ts';
+import { secretPath } from '../files/secret-path.ts';
 import { readUserText } from '../files/user-file.ts';
 import { messageOf } from '../runtime/error-text.ts';
 import { UsageError } from '../runtime/role.ts';
@@ -34,7 +35,7 @@ export function findAccess(values: OptionValues<typeof kubernetesOptions>, env: 
     values.kubeconfig === '' ? (env.KUBECONFIG ?? '').split(delimiter).filter(existsSync) : [values.kubeconfig];
   if (paths.length === 0) {
     if (env.KUBECONFIG && !env.KUBERNETES_SERVICE_HOST)
-      throw new UsageError(`$KUBECONFIG ${env.KUBECONFIG}: no such file`);
+      throw new UsageError(`$KUBECONFIG ${secretPath(env.KUBECONFIG)}: no such file`);
     if (values.context !== '') throw new UsageError('--context: needs --kubeconfig or $KUBECONFIG');
     const access = podAccess(env);
     return () => access;
