@@ -29,21 +29,26 @@ async function hostOf(endpoint, ...flags) {
   return { args, url, ask, put };
 }
 
-test.serial('without --data-dir, registrations survive a restart, and no second process shares them', async (t) => {
-  const endpoint = await rollcallEndpoint(t);
-  const env = { XDG_STATE_HOME: temporaryDirectory(t) };
-  const host = await hostOf(endpoint, '--node=a');
-  const first = await startRollcall(t, host.args, { env });
-  await host.put('agent/service/register', { Name: 'web', Port: 80 });
-  const second = spawnRollcall(t, (await hostOf(endpoint, '--node=a')).args, env);
-  t.is((await second.ended).code, 1);
-  t.regex(second.output(), /runs this node already, in .*rollcall\/nodes\/a;/);
-  await first.end('SIGINT');
+test.serial(
+  'without --data-dir, registrations survive a restart, and neither a second process nor another cluster gets them',
+  async (t) => {
+    const endpoint = await rollcallEndpoint(t);
+    const env = { XDG_STATE_HOME: temporaryDirectory(t) };
+    const host = await hostOf(endpoint, '--node=a');
+    const first = await startRollcall(t, host.args, { env });
+    await host.put('agent/service/register', { Name: 'web', Port: 80 });
+    const second = spawnRollcall(t, (await hostOf(endpoint, '--node=a')).args, env);
+    t.is((await second.ended).code, 1);
+    t.regex(second.output(), /runs this node already, in .*rollcall\/nodes\/a@/);
+    await first.end('SIGINT');
 
-  await startRollcall(t, host.args, { env });
+    const elsewhere = await hostOf(await rollcallEndpoint(t), '--node=a');
+    for (const { args } of [host, elsewhere]) await startRollcall(t, args, { env });
 
-  t.deepEqual(Object.keys(JSON.parse((await host.ask('agent/services')).text)), ['web']);
-});
+    const servicesOf = async ({ ask }) => Object.keys(JSON.parse((await ask('agent/services')).text));
+    t.deepEqual([await servicesOf(host), await servicesOf(elsewhere)], [['web'], []]);
+  },
+);
 
 test.serial('a file of Consul that asks for ACLs or TLS closes the host for as long as it lacks them', async (t) => {
   const [endpoint, directory] = [await rollcallEndpoint(t), temporaryDirectory(t)];
