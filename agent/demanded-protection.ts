@@ -9,7 +9,7 @@ import { asksForCertificate } from '../common/port/serve/exposure.ts';
 import type { Protection } from './definitions/consul-demands.ts';
 import type { SourcedDemand } from './definitions/definition-files.ts';
 
-const remedies: Readonly<Record<Protection, string>> = {
+const remedies: Readonly<Record<Exclude<Protection, 'unknown protection'>, string>> = {
   ACLs: 'run "rollcall acl enable"',
   'client certificates': 'serve HTTPS with --client-cert-auth',
   'HTTPS only': 'set --cert-file and --key-file, and leave out --https-addr',
@@ -63,11 +63,13 @@ export class DemandedProtection {
     // As in Consul, this says nothing about a port for plain HTTP beside them.
     if (protection === 'client certificates') return secure.length > 0 && secure.every(asksForCertificate);
     if (protection === 'HTTPS only') return places.every(({ path, tls }) => path !== undefined || tls !== undefined);
-    return hasClusterTls();
+    return protection === 'TLS to the cluster' && hasClusterTls();
   }
 }
 
 function problemOf({ protection, setting, source }: SourcedDemand): string {
+  if (protection === 'unknown protection')
+    return `${source}: cannot be read, and may ask for ACLs or TLS, so this host closes its API; repair or remove the file`;
   const effect = protection === 'ACLs' ? 'enforces them although the cluster does not' : 'closes its API';
   return `${source}: "${setting}" asks for ${protection}, so this host ${effect}; ${remedies[protection]}, or remove that setting`;
 }

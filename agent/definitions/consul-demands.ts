@@ -3,7 +3,7 @@
 
 import { isMapping } from '../../common/runtime/parsed-values.ts';
 
-export type Protection = 'ACLs' | 'client certificates' | 'HTTPS only' | 'TLS to the cluster';
+export type Protection = 'ACLs' | 'client certificates' | 'HTTPS only' | 'TLS to the cluster' | 'unknown protection';
 
 export interface Demand {
   readonly protection: Protection;
@@ -12,7 +12,7 @@ export interface Demand {
 }
 
 /** Each pattern is for a line like `tls.defaults.verify_incoming=true`. */
-const patterns: Readonly<Record<Protection, RegExp>> = {
+const patterns: Readonly<Record<Exclude<Protection, 'unknown protection'>, RegExp>> = {
   ACLs: /^acl(?:\.enabled=true|[._]default_policy=deny)$/,
   'client certificates': /^(?:tls\.(?:defaults|https)\.)?verify_incoming(?:_https)?=true$/,
   'HTTPS only': /^ports\.http=-\d+$/,
@@ -32,7 +32,7 @@ export function demandsOf(file: Readonly<Record<string, unknown>>): Demand[] {
       ? linesOf(setting, value).map((text) => ({ setting, text: text.toLowerCase() }))
       : [],
   );
-  return (Object.keys(patterns) as Protection[]).flatMap((protection) => {
+  return (Object.keys(patterns) as (keyof typeof patterns)[]).flatMap((protection) => {
     const asking = lines.find(({ text }) => patterns[protection].test(text));
     const isTakenBack = lines.some(({ text }) => exceptions[protection]?.test(text));
     return asking === undefined || isTakenBack ? [] : [{ protection, setting: asking.setting }];
@@ -56,4 +56,13 @@ export function mentionedDemands(text: string): Demand[] {
     acl: { enabled: hasAcls || undefined, default_policy: policy },
     ...Object.fromEntries(verifying),
   });
+}
+
+/** The names that people give to the files with the settings of Consul's agent. */
+const settingsFile =
+  /^(?:\d+[-_])?(?:acls?|agent|client|config|consul|default|security|server|tls)(?:[-_.].*)?\.(?:hcl|json)$/i;
+
+/** For a file that has never been readable. Consul would not start without it. */
+export function presumedDemands(name: string): Demand[] {
+  return settingsFile.test(name) ? [{ protection: 'unknown protection', setting: '' }] : [];
 }

@@ -11,7 +11,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { CheckDefinition } from '../checks/check-definition.ts';
-import type { Demand } from './consul-demands.ts';
+import { type Demand, presumedDemands } from './consul-demands.ts';
 import type { AddedCheck } from './consul-file.ts';
 import { noEffect, type Problem } from './field-reader.ts';
 import { type FileDefinitions, firstOf, type ParsedDefinitions, parseDefinitions } from './parse-definitions.ts';
@@ -154,7 +154,8 @@ export class DefinitionFiles {
   }
 
   #loadFile(name: string, content: FileContent): readonly Problem[] {
-    const parsed = 'error' in content ? unreadable(name, content) : this.#parse(name, content.text);
+    const parsed =
+      'error' in content ? unreadable(name, content, this.#versions.has(name)) : this.#parse(name, content.text);
     const kept = this.#take(name, parsed);
     const found = [...parsed.problems, ...(parsed.warnings ?? [])];
     return kept === 0 ? found : [...found, wholeFile(name, `services kept from its last valid version: ${kept}`)];
@@ -305,10 +306,15 @@ function checksOf({ definition, source }: SourcedService): readonly SourcedCheck
   return definition.checks.map((check) => ({ source, definition: check }));
 }
 
-function unreadable(source: string, content: Extract<FileContent, { error: string }>): ParsedDefinitions {
+function unreadable(
+  source: string,
+  content: Extract<FileContent, { error: string }>,
+  wasRead: boolean,
+): ParsedDefinitions {
   const problem = { ...wholeFile(source, content.error), line: content.line };
   if (content.isSkipped) return { services: [], problems: [], warnings: [noEffect(problem, content.error)] };
-  return { services: [], problems: [problem], incomplete: content.mentions ?? [] };
+  const demands = wasRead ? [] : presumedDemands(source);
+  return { services: [], problems: [problem], incomplete: content.mentions ?? [], demands };
 }
 
 function wholeFile(source: string, message: string): Problem {

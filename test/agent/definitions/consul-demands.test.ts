@@ -33,3 +33,13 @@ test('a demand outlasts a broken edit, and ends with a valid one', (t) => {
   t.deepEqual(demandsAfter('a.hcl', asking, 'ac'), [acls]);
   t.deepEqual(demandsAfter('a.hcl', asking, 'datacenter = "dc1"'), []);
 });
+
+test('an unreadable file counts if its name is that of settings, unless an earlier version is known', (t) => {
+  const files = new DefinitionFiles({ node: 'a' });
+  const load = (contents) => files.load(new Map(Object.entries(contents))) && files.demands.map(({ source }) => source);
+  const unreadable = { error: 'cannot be read: EACCES' };
+
+  t.deepEqual(load({ 'consul.hcl': unreadable, 'web.hcl': unreadable }), ['consul.hcl']);
+  t.deepEqual(load({ 'consul.hcl': { text: 'log_level = "warn"' } }), []);
+  t.deepEqual(load({ 'consul.hcl': unreadable }), []);
+});
