@@ -1,7 +1,6 @@
 // No HTTP port refuses a valid request, however it arrives. Each port first answers each request alone. A bare server
 // of Node.js repeats those answers, and both then get the same generated conversations.
 
-import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer, type RequestListener } from 'node:http';
 import { text } from 'node:stream/consumers';
@@ -13,6 +12,7 @@ import fc from '../harness/fast-check.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { type Answer, converse, type Place, type Request, sequences, whole } from '../harness/http-sequences.ts';
 import { foundCluster } from '../harness/joined-cluster.ts';
+import { nextEvent } from '../harness/next-event.ts';
 import { memoryDirectory, startRollcall } from '../harness/rollcall.ts';
 
 const large = 'x'.repeat(300_000);
@@ -36,7 +36,7 @@ const proxied = [get('/large'), post('/echo', { large }), post('/echo', {})].map
 async function bareServer(t: ExecutionContext, listener: RequestListener): Promise<number> {
   const server = createServer(listener).listen(0, '127.0.0.1');
   t.teardown(() => void server.close().closeAllConnections());
-  await once(server, 'listening');
+  await nextEvent(server, 'listening');
   return (server.address() as { port: number }).port;
 }
 

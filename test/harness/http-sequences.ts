@@ -1,10 +1,10 @@
 // Generated conversations on one HTTP/1.1 connection: requests that arrive in pieces, at once after an answer or
 // before it, from a client that may read late.
 
-import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import fc from './fast-check.ts';
+import { nextEvent } from './next-event.ts';
 
 export interface Request {
   readonly method: string;
@@ -84,7 +84,7 @@ function firstAnswer(text: string): readonly [Answer, number] | undefined {
 /** The answers that arrive before the connection ends. */
 export async function converse({ port, tls }: Place, steps: readonly Step[]): Promise<Answer[]> {
   const socket: Socket = tls ? connectTls({ port, host: '127.0.0.1', ...tls }) : connect(port, '127.0.0.1');
-  await once(socket.setNoDelay(), tls ? 'secureConnect' : 'connect');
+  await nextEvent(socket.setNoDelay(), tls ? 'secureConnect' : 'connect');
   const answers: Answer[] = [];
   let text = '';
   let look = (): void => {};

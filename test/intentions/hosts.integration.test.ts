@@ -146,7 +146,8 @@ test('a container is guarded at all its ports, and a caller loses its access wit
   ]);
   const server = await echo(await data.container(), [80]);
   await data.machine.shell(
-    `nft 'table ip nat { chain in { type nat hook prerouting priority -100; tcp dport 5432 dnat to 172.17.0.2:80; }; }'`,
+    `nft 'table ip nat { chain in { type nat hook prerouting priority -100; tcp dport 5432 dnat to 172.17.0.2:80; };
+      chain own { type nat hook output priority -100; fib daddr type local tcp dport 5432 dnat to 172.17.0.2:80; }; }'`,
   );
   await world.machine.shell(`ip route add 172.17.0.0/24 via ${data.address}`);
   const both = (passes) => [

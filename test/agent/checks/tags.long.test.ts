@@ -127,7 +127,7 @@ test('a warning of the node keeps its instances, unless the policy says otherwis
     await core.run('service', 'policy', 'set', '*', ...flags);
     await webIs(ports);
     t.regex(await core.run('export'), exported);
-    await core.run('service', 'policy', 'set', '*', '--prefer-zone');
+    await core.run('service', 'policy', 'unset', '*', '--warning', '--node-warning');
     await webIs(`${port}`);
   }
   writeFileSync(code, '2');
