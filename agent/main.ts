@@ -10,6 +10,7 @@ import { OpenSockets } from '../common/client/endpoints/open-sockets.ts';
 import { chosenAddress, followHostAddress } from '../common/client/host-address.ts';
 import type { Pace } from '../common/client/pace.ts';
 import { serverFacts } from '../common/client/server-facts.ts';
+import { isLoopback } from '../common/config/host-port.ts';
 import { hardwareAddresses, hostNetwork } from '../common/host/host-network.ts';
 import { shutdownProbe } from '../common/host/shutdown-probe.ts';
 import { systemAddresses } from '../common/host/system-lookup.ts';
@@ -263,6 +264,7 @@ async function publish(setup: Setup, opened: OpenedAgent, accepted: Promise<void
     ...setup,
     agent: opened.agent,
     hostAddress: opened.hostAddress,
+    hasAddress: (address: string) => isLoopback(address) || hostNetwork.addresses().includes(address),
     files: data.files,
     node: identity.node,
     usage: registry.usage,

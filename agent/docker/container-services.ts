@@ -34,6 +34,8 @@ export interface ContainerRules {
   readonly explicit: boolean;
   /** Undefined while it is not known. */
   readonly hostAddress?: () => string | undefined;
+  /** Whether the machine has this IP address itself. Default: it has all. */
+  readonly hasAddress?: (address: string) => boolean;
 }
 
 export interface ContainerServices {
@@ -77,7 +79,7 @@ export function containerServices(container: InspectedContainer, rules: Containe
     const name = settings.values.get('name') || imageName(container);
     const hasSuffix = reachable.length > 1 && !settings.ofPort.has('name');
     const service = hasSuffix ? `${name}-${port.port}` : name;
-    const facts = { container, port, place, settings, service, node: rules.node, internal: rules.internal };
+    const facts = { container, port, place, settings, service, node: rules.node, rules };
     const fields = { ...serviceFields(facts), protocol: protocolOf(facts, reader) };
     const origin = (path: FieldPath): FieldPath => [
       (writtenSetting(settings, path) ?? path.join('.')).slice(0, shownLengthMax),
@@ -178,15 +180,17 @@ interface PortFacts {
   readonly settings: ServiceSettings;
   readonly service: string;
   readonly node: string;
-  readonly internal: boolean;
+  readonly rules: ContainerRules;
 }
 
 /**
  * Whether nothing else would check the port. The host may be unable to reach an address in a container network, as
- * with macvlan, so only its own ports get the check.
+ * with macvlan, or its own public address behind NAT, so only ports at its own addresses get the check.
  */
-function hasPortCheck({ container, internal, port, settings }: PortFacts): boolean {
-  const isOnHost = !internal || container.networkMode === 'host';
+function hasPortCheck({ container, place, port, rules, settings }: PortFacts): boolean {
+  const address = place.address || (rules.hostAddress?.() ?? '');
+  const isOwn = isIP(address) === 0 || rules.hasAddress?.(address) !== false;
+  const isOnHost = isOwn && (!rules.internal || container.networkMode === 'host');
   const isChecked = checkTargets.some((target) => settings.values.get(`check_${target}`));
   const isSkipped = skippedCheck(settings, '') !== undefined;
   return isOnHost && port.protocol === 'tcp' && container.health === undefined && !isChecked && !isSkipped;

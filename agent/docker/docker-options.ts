@@ -47,6 +47,7 @@ const firstListingMs = 3000;
 export interface ContainerParts extends TaskEnvironment {
   readonly node: string;
   readonly hostAddress: HostAddress;
+  readonly hasAddress: (address: string) => boolean;
   readonly files: DataFiles | undefined;
   readonly usage?: Pick<HostUsage, 'containers'> | undefined;
   readonly agent: {
@@ -61,7 +62,7 @@ export interface ContainerParts extends TaskEnvironment {
 export async function startContainers(
   socket: string | undefined,
   { dockerExplicit: explicit, dockerInternal: internal }: Values,
-  { agent, clock, files, hostAddress, log, node, random, tasks, usage }: ContainerParts,
+  { agent, clock, files, hasAddress, hostAddress, log, node, random, tasks, usage }: ContainerParts,
 ): Promise<Containers | undefined> {
   if (socket === undefined) {
     agent.guarded?.setContainers([]);
@@ -71,7 +72,7 @@ export async function startContainers(
   const containers = new Containers({
     ...memory,
     engine: engineAt(socket, clock),
-    rules: { node, internal, explicit, hostAddress: () => hostAddress.current },
+    rules: { node, internal, explicit, hasAddress, hostAddress: () => hostAddress.current },
     clock,
     log,
     random,

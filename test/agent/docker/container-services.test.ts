@@ -337,4 +337,5 @@ test('a TCP port of the host that nothing else checks gets the quiet check of th
   t.deepEqual(targets({ env: ['SERVICE_CHECK_TCP=false'] }), []);
   t.deepEqual(targets({ ports: { '53/udp': '0.0.0.0:5353' } }), []);
   t.deepEqual(targets({}, { internal: true }), []);
+  t.deepEqual(targets({}, { hostAddress: () => '203.0.113.7', hasAddress: () => false }), []);
 });
