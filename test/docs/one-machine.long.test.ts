@@ -154,7 +154,7 @@ guide('guides/moving-from-consul', {
     page
       .replace('$ rollcall join-token', (next) => `$ ${consulToken('bridge', '@bridge.hcl')}\n${next}`)
       .replace(
-        '$ chmod',
+        '$ systemctl enable --now rollcall-host',
         (next) => `$ sed -i "s/rollcall1.*/$(rollcall join-token create --kv)/" ${hostSettings}\n${next}`,
       )
       .concat('```console\n$ consul kv get config/color\ngreen\n```'),
