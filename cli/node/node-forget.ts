@@ -22,13 +22,14 @@ import { ExitError, exitCodes, ifAllowed, orExit } from '../exit-error.ts';
 import { joinStore } from '../join/cluster-records.ts';
 import { readJournalIfPossible } from '../reads/journal-read.ts';
 import { suggestion } from '../reads/known-names.ts';
-import { readNodes, recordedLeases, recordedNodes } from '../reads/node-read.ts';
+import { readNodes, recordedLeases } from '../reads/node-read.ts';
 import { readRegistry } from '../reads/registry-read.ts';
 import { readSyncs } from '../reads/sync-read.ts';
 import { retireIdentity } from '../service/bridge-identity.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, type Verb } from '../verb.ts';
+import { mayBeRunning } from './is-running.ts';
 
 export const nodeForget = defineVerb({
   name: 'node forget',
@@ -54,11 +55,12 @@ export const nodeRemove: Verb = { ...nodeForget, name: 'node remove', summary: '
 async function refuseRunning(session: Session, node: string): Promise<void> {
   if (!(await isJoined(session))) return;
   const { meant } = hostsCalled(await orExit(joinStore(session).read([hostRecords.range, claimRecords.range])), node);
-  const running = (await recordedNodes(session)).find(({ name }) => meant.includes(name))?.name;
-  if (running === undefined) return;
-  const who = running === node ? node : `${running}, which was ${node},`;
-  const advice = `"rollcall node drain" takes it out of service, and --force removes it with its instances and its access`;
-  throw new ExitError(exitCodes.error, `${who} is running, or has stopped in the last seconds; ${advice}`);
+  for (const name of meant) {
+    if (!(await orExit(mayBeRunning(session, name)))) continue;
+    const who = name === node ? node : `${name}, which was ${node},`;
+    const advice = `"rollcall node drain" takes it out of service, and --force removes it with its instances and its access`;
+    throw new ExitError(exitCodes.error, `${who} is running; ${advice}`);
+  }
 }
 
 /** False if this user may not know. */
