@@ -57,21 +57,24 @@ test.serial('a failed caller is named until it returns or is forgotten', async (
   t.is((await run('service drain web web')).exitCode, 0);
 });
 
-test.serial('a caller that has left fails no drain, but one that has stopped for a restart may be back unseen', async (t) => {
-  const { calls, fails, run, start } = await site(t);
-  for (const [name, signal] of [
-    ['leaver', 'SIGINT'],
-    ['restarter', 'SIGTERM'],
-  ] as const) {
-    const host = await start(name);
-    await calls(host, name);
-    await host.process.end(signal);
-  }
-  await fails(1);
-  const { exitCode, stderr } = await run('service drain web web --timeout 5s');
-  t.is(exitCode, 69, stderr);
-  t.regex(stderr, /: restarter is silent/);
-});
+test.serial(
+  'a caller that has left fails no drain, but one that has stopped for a restart may be back unseen',
+  async (t) => {
+    const { calls, fails, run, start } = await site(t);
+    for (const [name, signal] of [
+      ['leaver', 'SIGINT'],
+      ['restarter', 'SIGTERM'],
+    ] as const) {
+      const host = await start(name);
+      await calls(host, name);
+      await host.process.end(signal);
+    }
+    await fails(1);
+    const { exitCode, stderr } = await run('service drain web web --timeout 5s');
+    t.is(exitCode, 69, stderr);
+    t.regex(stderr, /: restarter is silent/);
+  },
+);
 
 test.serial('a datacenter that cannot be read leaves a drain unverified', async (t) => {
   const { onPage, run } = await site(t);

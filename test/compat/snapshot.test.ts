@@ -120,9 +120,11 @@ async function etcdRestore(t: ExecutionContext, file: string): Promise<Etcd> {
   return Etcd.start(t, { dataDirectory: directory });
 }
 
+const asItIs = '--bump-revision=0';
+
 /** Creates a Rollcall data directory from etcd's snapshot. */
 function restoreTheirs(directory: string): Promise<string> {
-  return rollcall('snapshot', 'restore', join(directory, 'theirs.db'), '--data-dir', join(directory, 'data'));
+  return rollcall('snapshot', 'restore', join(directory, 'theirs.db'), '--data-dir', join(directory, 'data'), asItIs);
 }
 
 withEtcd('a snapshot goes from etcd to rollcall and back with equal keys, revisions and leases', async (t) => {
@@ -194,7 +196,7 @@ withEtcd('a snapshot taken during writes is consistent', async (t) => {
     const { revision } = await compareStatus(t, file);
     t.true(Number(revision) >= 2);
     const data = join(directory, `restored-${i}`);
-    await rollcall('snapshot', 'restore', file, '--data-dir', data);
+    await rollcall('snapshot', 'restore', file, '--data-dir', data, asItIs);
     const restored = await serve(t, data);
     const read = ['get', '', '--from-key', '-w', 'json', '--rev', String(revision)];
     const strip = (json: string): unknown => JSON.parse(json).kvs;
@@ -259,6 +261,7 @@ withEtcd('the db file of a stopped etcd is accepted only with --skip-hash-check'
     '--data-dir',
     join(directory, 'data'),
     '--skip-hash-check',
+    asItIs,
   );
   t.regex(report, /^Warning: the file has no hash: /);
   const ours = await serve(t, join(directory, 'data'));

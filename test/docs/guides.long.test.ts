@@ -53,7 +53,8 @@ async function follow(machine: GuideMachine, block: Block | undefined, { fill = 
   for (const command of block) {
     done.add(command);
     if (notRun.has(command.text)) continue;
-    const text = Object.entries(fill).reduce((line, [from, to]) => line.split(from).join(to), command.text);
+    const typed = command.output.includes('Type yes or no.') ? `${command.text} --yes` : command.text;
+    const text = Object.entries(fill).reduce((line, [from, to]) => line.split(from).join(to), typed);
     const printed = await (retry ? eventually(text, () => machine.run(text)) : machine.run(text));
     const shown = machine.local(command.output);
     if (shown !== '' && !isShownAs(comparable(printed), comparable(shown))) {

@@ -159,7 +159,7 @@ test('ACLs come back only with their own prefix, and a mode that the cluster has
   t.is((await cluster.restore('--prefix=other')).stderr, '');
   t.regex((await cluster.restore('--prefix=/rollcall/acl/mode')).stderr, /never restored/);
 
-  t.regex((await cluster.restore('--prefix=/rollcall/acl/')).stderr, /brings back tokens/);
+  t.regex((await cluster.restore('--prefix=/rollcall/acl/', '--yes')).stderr, /brings back tokens/);
   t.deepEqual(await cluster.keys(), { ...old, ...enforced, [aclVersionRecord.key()]: 'enforce', other: '1' });
 });
 
