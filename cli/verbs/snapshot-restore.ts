@@ -26,9 +26,7 @@ const offlineOptions = {
   'initial-advertise-peer-urls': textFlag(defaultPeerUrl, 'URL,…', "this member's peer URLs"),
   'skip-hash-check': flag("accept a file without the hash at its end (a file from etcd's data directory has none)"),
   'bump-revision': {
-    ...integerFlag(
-      'number to add to the newest revision; 0 keeps revisions and history, but clients may miss the restore',
-    ),
+    ...integerFlag('number to add to the newest revision; 0 keeps it, but clients may miss the restore'),
     defaultText: 'more than any client has seen',
   },
   'mark-compacted': flag('accepted for compatibility with etcdutl; a raised revision always counts as compacted'),

@@ -265,10 +265,9 @@ export class Applier {
   #raiseRevision(command: RaiseRevisionCommand): CompactionResponse {
     const { onRaise, store } = this.#parts;
     const before = store.currentRevision;
-    store.currentRevision = raisedRevision(before, command);
-    const response = this.#compact(store.currentRevision);
+    store.raise(raisedRevision(before, command));
     onRaise(before);
-    return response;
+    return { header: this.#header() };
   }
 
   #leaseGrant({ id, ttl }: LeaseGrantCommand): LeaseGrantResponse {

@@ -1,6 +1,6 @@
 // The log entry with which a cluster continues from an older state: after a restore, or after
 // --force-new-cluster. Clients may have seen later revisions, with other changes than these will
-// get. So the entry skips and compacts them, and every watcher has to read again.
+// get. So the entry skips them, and every watcher has to read again.
 
 import { encode } from '../../common/wire/protobuf/codec.ts';
 import type { LogEntry, LogPosition } from '../storage/wal/log-entry.ts';

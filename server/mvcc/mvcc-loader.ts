@@ -16,7 +16,13 @@ import type { IndexedChange } from './index-page.ts';
 import { everyKey, keyString } from './key-range.ts';
 import type { KeyRecord } from './key-record.ts';
 import { rowKeyBytes } from './logical-size.ts';
-import { compactRevisionKey, currentRevisionKey, type MvccStore, scrubbedRevisionKey } from './mvcc-store.ts';
+import {
+  compactRevisionKey,
+  currentRevisionKey,
+  type MvccStore,
+  raisedRevisionKey,
+  scrubbedRevisionKey,
+} from './mvcc-store.ts';
 import { decodeRow, isTombstone } from './revision-row.ts';
 
 /** Facts that are stored as single rows, by name. */
@@ -46,6 +52,7 @@ export function metaNumber(facts: MetaFacts, metaKey: Buffer): number {
 export async function loadMvcc(mvcc: MvccStore, store: KeyValueStore, facts: MetaFacts): Promise<number> {
   mvcc.currentRevision = Math.max(1, metaNumber(facts, currentRevisionKey));
   mvcc.compactRevision = metaNumber(facts, compactRevisionKey);
+  mvcc.raisedRevision = metaNumber(facts, raisedRevisionKey);
   mvcc.size.compact(mvcc.compactRevision);
   // The log still has the entries of these rows, unless it was replaced.
   if (facts.has(nameOf(rowsAheadKey))) {

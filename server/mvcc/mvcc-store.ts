@@ -17,6 +17,7 @@ import { type Slab, ValueCache } from './value-cache.ts';
 
 export const currentRevisionKey = encodeMetaKey('currentRevision');
 export const compactRevisionKey = encodeMetaKey('compactRevision');
+export const raisedRevisionKey = encodeMetaKey('raisedRevision');
 export const scrubbedRevisionKey = encodeMetaKey('scrubbedRevision');
 
 /** The state of a key before a change. */
@@ -95,6 +96,8 @@ export class MvccStore {
    * possible).
    */
   compactRevision = 0;
+  /** The revision to which a restore has last jumped; 0 if none has. It has no rows, like those that were skipped. */
+  raisedRevision = 0;
   /** Number of live keys. */
   liveKeys = 0;
   readonly counts: MvccCounts = { ranges: 0, puts: 0, putBytes: 0, deletes: 0, txns: 0 };
@@ -120,6 +123,7 @@ export class MvccStore {
     this.pages.adopt(other.pages);
     this.currentRevision = other.currentRevision;
     this.compactRevision = other.compactRevision;
+    this.raisedRevision = other.raisedRevision;
     this.liveKeys = other.liveKeys;
     this.size = other.size;
   }
@@ -269,6 +273,18 @@ export class MvccStore {
    */
   persistRevision(): void {
     this.rows.put(currentRevisionKey, encodeSafeU64(this.currentRevision));
+  }
+
+  /** A watch that begins earlier is told that it was compacted. Reads at an earlier revision may still work. */
+  get firstWatchable(): number {
+    return Math.max(this.compactRevision, this.raisedRevision);
+  }
+
+  /** Jumps to a later revision. The history stays, but no watch gets across the jump. */
+  raise(revision: number): void {
+    assert(revision > this.currentRevision && this.#events.length === 0, `raise to ${revision}`);
+    [this.currentRevision, this.raisedRevision] = [revision, revision];
+    this.rows.put(raisedRevisionKey, encodeSafeU64(revision));
   }
 
   /**

@@ -12,7 +12,7 @@ import { AlarmMember, AlarmType, KeyValue, Role, User } from '../../common/wire/
 import { type Codec, encode } from '../../common/wire/protobuf/codec.ts';
 import { authorityRecord } from '../../registry/records/access/join-records.ts';
 import { LeaseRow } from '../commands/generated/commands.ts';
-import { compactRevisionKey, currentRevisionKey, scrubbedRevisionKey } from '../mvcc/mvcc-store.ts';
+import { compactRevisionKey, currentRevisionKey, raisedRevisionKey, scrubbedRevisionKey } from '../mvcc/mvcc-store.ts';
 import { encodePutRow, encodeTombstoneRow } from '../mvcc/revision-row.ts';
 import type { RowChange } from '../storage/key-value-store.ts';
 import {
@@ -138,7 +138,10 @@ class SnapshotRows {
     const { main, sub } = this.#safe(revision);
     this.#result.revision = Math.max(this.#result.revision, main);
     // etcdutl's --bump-revision records the new revision as a row without a key.
-    if (value.length === 0) return;
+    if (value.length === 0) {
+      this.#put(raisedRevisionKey, encodeSafeU64(main));
+      return;
+    }
     const kv = afterRestore(this.#decode(KeyValue, value, `revision ${main}`));
     if (kv === undefined) return;
     if (kv.key.length === 0) throw this.#wrong(`revision ${main} changes a key without a name`);

@@ -10,7 +10,7 @@ import { AlarmMember } from '../../common/wire/api/generated/messages.ts';
 import { decode, encode } from '../../common/wire/protobuf/codec.ts';
 import { MemberRow } from '../commands/generated/commands.ts';
 import { etcdRow } from '../mvcc/etcd-row.ts';
-import { compactRevisionKey, currentRevisionKey } from '../mvcc/mvcc-store.ts';
+import { compactRevisionKey, currentRevisionKey, raisedRevisionKey } from '../mvcc/mvcc-store.ts';
 import { type KeyValueReader, type Row, type ScanOptions, StoreCorrupted } from '../storage/key-value-store.ts';
 import {
   alarmRange,
@@ -74,14 +74,21 @@ interface Facts {
   readonly revision: number;
   /** 0 if nothing was compacted. */
   readonly compactRevision: number;
+  readonly raisedRevision: number;
 }
 
 async function readFacts(rows: KeyValueReader): Promise<Facts> {
-  const keys = [appliedIndexKey, appliedTermKey, currentRevisionKey, compactRevisionKey];
-  const [index, term, revision, compactRevision] = (await rows.getMany(keys)).map((value) =>
+  const keys = [appliedIndexKey, appliedTermKey, currentRevisionKey, compactRevisionKey, raisedRevisionKey];
+  const [index, term, revision, compactRevision, raisedRevision] = (await rows.getMany(keys)).map((value) =>
     value === null ? 0 : readSafeU64(value, 0),
   );
-  return { index: index!, term: term!, revision: Math.max(1, revision!), compactRevision: compactRevision! };
+  return {
+    index: index!,
+    term: term!,
+    revision: Math.max(1, revision!),
+    compactRevision: compactRevision!,
+    raisedRevision: raisedRevision!,
+  };
 }
 
 async function* batches({ rows, writer, goOn }: Writing, range: ByteRange): AsyncGenerator<readonly Row[]> {
@@ -108,7 +115,8 @@ async function copy(
   }
 }
 
-async function writeKeys(writing: Writing, bucket: BucketWriter, { revision, compactRevision }: Facts): Promise<void> {
+async function writeKeys(writing: Writing, bucket: BucketWriter, facts: Facts): Promise<void> {
+  const { compactRevision, raisedRevision, revision } = facts;
   let newest = 0;
   await copy(writing, revisionRange(), bucket, (row) => {
     newest = decodeRevisionKey(row.key).main;
@@ -116,7 +124,7 @@ async function writeKeys(writing: Writing, bucket: BucketWriter, { revision, com
     return [key, value];
   });
   if (newest === revision || revision === 1) return;
-  if (newest > revision || compactRevision !== revision) {
+  if (newest > revision || Math.max(compactRevision, raisedRevision) !== revision) {
     throw new StoreCorrupted(`the state store is at revision ${revision}, but its newest row is of revision ${newest}`);
   }
   // A restore had raised the revision. etcd reads its revision from the newest row, so add one, as

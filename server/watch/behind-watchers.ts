@@ -53,9 +53,9 @@ export class BehindWatchers {
 
   /** Ends watches whose history was compacted, and releases those that have nothing to catch up on. */
   sortOut(): void {
-    const { compactRevision } = this.#options.store;
+    const { firstWatchable } = this.#options.store;
     for (const watcher of this.all) {
-      if (watcher.nextRevision < compactRevision) watcher.stream.compacted(watcher, compactRevision);
+      if (watcher.nextRevision < firstWatchable) watcher.stream.compacted(watcher, firstWatchable);
       else this.releaseIfCurrent(watcher);
     }
   }

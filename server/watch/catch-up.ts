@@ -59,7 +59,7 @@ export class CatchUp {
    * continues after the current revision, and otherwise at the first change that it has missed.
    */
   skipsToPresent(watcher: Watcher): boolean {
-    if (watcher.nextRevision < this.#store.compactRevision) return false;
+    if (watcher.nextRevision < this.#store.firstWatchable) return false;
     if (this.#behind.skip(watcher)) return true;
     const first = findChanges(this.#store, watcher.group!, watcher.nextRevision, firstSearch)?.changes[0];
     if (first !== undefined) watcher.nextRevision = first.main;
@@ -122,7 +122,7 @@ export class CatchUp {
     // The watchers of a range fall behind together, so they follow each other.
     let last: { readonly group: RangeGroup; readonly from: number; readonly step: HistoryStep } | undefined;
     for (const watcher of this.#behind.all) {
-      if (watcher.nextRevision < this.#store.compactRevision) continue;
+      if (watcher.nextRevision < this.#store.firstWatchable) continue;
       while (this.#behind.all.has(watcher) && !this.#behind.isFar(watcher) && watcher.stream.writable) {
         if (work >= workPerTurn || streams.add(watcher.stream).size > streamsMax) return true;
         const [group, from] = [watcher.group!, watcher.nextRevision];

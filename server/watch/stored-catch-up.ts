@@ -196,7 +196,7 @@ export class StoredCatchUp {
   #mayTake(watcher: Watcher, from: number, { next }: HistoryChunk): boolean {
     const { nextRevision } = watcher;
     if (!this.#behind.all.has(watcher) || !watcher.stream.writable) return false;
-    return nextRevision >= from && nextRevision < next && nextRevision >= this.#store.compactRevision;
+    return nextRevision >= from && nextRevision < next && nextRevision >= this.#store.firstWatchable;
   }
 
   /**

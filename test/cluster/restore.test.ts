@@ -66,7 +66,24 @@ test('a watcher of the lost cluster must read again, also after a second restore
   }
 });
 
-test('--bump-revision 0 keeps revisions and history', async (t) => {
+test('a raised revision outlasts a restart, and a backup that is taken before any write', async (t) => {
+  const [first, second, file] = ['first', 'second', 'next.db'].map((name) => join(memoryDirectory(t), name));
+  await restore(await snapshotFile(t), first);
+  const before = await serve(t, first);
+  const raised = await revisionAt(before.endpoint);
+  await before.server.end('SIGKILL');
+
+  for (const directory of [first, second]) {
+    const { endpoint } = await serve(t, directory);
+    t.is(await revisionAt(endpoint), raised);
+    t.is(await getAt(endpoint, '--rev', '2'), '1\n');
+    t.regex((await runToEnd(['--endpoints', endpoint, 'watch', 'k', '--rev', '6'])).stderr, /has been compacted/);
+    await rollcall('--endpoints', endpoint, 'snapshot', 'save', file);
+    if (directory === first) await restore(file, second, '--bump-revision', '0');
+  }
+});
+
+test('--bump-revision 0 keeps the revision', async (t) => {
   const directory = join(memoryDirectory(t), 'data');
   await restore(await snapshotFile(t), directory, '--bump-revision', '0');
   const { endpoint } = await serve(t, directory);
@@ -101,6 +118,7 @@ test('three members restore one file and form a cluster; a fourth that joins rec
   );
   for (const { endpoint } of cluster.members) {
     t.is(await getAt(endpoint), '3\n');
+    t.is(await getAt(endpoint, '--rev', '2'), '1\n');
   }
   const joining = await cluster.addMember('n3');
   // Rejected until all members have been connected for a while.
@@ -108,6 +126,9 @@ test('three members restore one file and form a cluster; a fourth that joins rec
   await eventually('the member is added', async () => (await runToEnd(add)).exitCode === 0);
   await cluster.startMember(joining, ['--initial-cluster-state=existing']);
   await eventually('the new member has the key', async () => (await getAt(joining.endpoint)) === '3\n');
+  t.is(await getAt(joining.endpoint, '--rev', '3'), '2\n');
+  const watch = await runToEnd(['--endpoints', joining.endpoint, 'watch', 'k', '--rev', '6']);
+  t.regex(watch.stderr, /required revision has been compacted/);
   // Each was restored at another time, and yet all have raised their revision alike.
   const revisions = await Promise.all(cluster.members.map(({ endpoint }) => revisionAt(endpoint)));
   t.is(new Set(revisions).size, 1);

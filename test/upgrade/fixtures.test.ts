@@ -79,9 +79,7 @@ for (const name of named('format-')) {
     rmSync(data, { recursive: true });
     const peer = `http://${at.address('peer')}`;
     const flags = [`--data-dir=${data}`, `--initial-cluster=default=${peer}`, `--initial-advertise-peer-urls=${peer}`];
-    t.like(await at.run('snapshot', 'restore', join(at.directory, 'snapshot.db'), '--bump-revision=0', ...flags), {
-      code: 0,
-    });
+    t.like(await at.run('snapshot', 'restore', join(at.directory, 'snapshot.db'), ...flags), { code: 0 });
     if (expected.rootPassword !== undefined) {
       t.regex(readFileSync(join(data, 'member/state/current'), 'utf8'), /authentication/, 'before the first start');
     }
