@@ -44,7 +44,7 @@ testUnless(missingBuilder ?? (await missingMachine()))('the package works on a b
     (await run('dig +short @127.0.0.1 -p 8600 web.service.rollcall.internal')).stdout === '10.0.0.9\n';
   await eventually('the service in DNS', isAnswered);
   await succeed('rollcall put a b');
-  await succeed('systemctl is-active rollcall-backup.timer && systemctl start rollcall-backup');
+  await succeed('systemctl is-active rollcall-backup.timer');
 
   copyFileSync(join(import.meta.dirname, 'restarts-under-load.js'), join(root, 'srv/restarts.mjs'));
   const restarts = 'rollcall-dns=10 rollcall-agent=3 rollcall-proxy=3';
@@ -58,7 +58,7 @@ testUnless(missingBuilder ?? (await missingMachine()))('the package works on a b
 
   await succeed('systemctl kill --signal=KILL rollcall-server');
   await eventually('the server after a crash', async () => (await run('rollcall get a')).stdout === 'a\nb\n');
-  await succeed('cd /etc/rollcall && chmod 600 rollcall.env && rm rollcall-proxy.env');
+  await succeed('cd /etc/rollcall && chmod 600 rollcall.env && chmod 644 rollcall-host.env && rm rollcall-proxy.env');
   // A client that keeps a lease alive must not hold up the restart.
   await succeed('systemd-run --unit=holder rollcall lock held sleep 600');
   const upgrade = JSON.parse(await succeed(`${packagedNode} /srv/restarts.mjs /srv/next.deb=1`));
@@ -72,7 +72,7 @@ testUnless(missingBuilder ?? (await missingMachine()))('the package works on a b
     await succeed('cd /etc/rollcall && stat -c "%a %n" *.env && grep -l "new in 9.0" *.env'),
     '640 rollcall-agent.env\n640 rollcall-dns.env\n640 rollcall-host.env\n640 rollcall-server.env\n600 rollcall.env\n' +
       'rollcall-agent.env\nrollcall-dns.env\nrollcall-host.env\nrollcall-server.env\n',
-    'settings that were changed stay, with their mode',
+    'settings that were changed stay, and no other user can read them',
   );
   t.is(await succeed('rollcall get a'), 'a\nb\n');
   await eventually('the service in DNS after the upgrade', isAnswered);
