@@ -264,7 +264,7 @@ async function publish(setup: Setup, opened: OpenedAgent, accepted: Promise<void
     ...setup,
     agent: opened.agent,
     hostAddress: opened.hostAddress,
-    hasAddress: (address: string) => isLoopback(address) || hostNetwork.addresses().includes(address),
+    hasAddress: (address: string) => hostNetwork.addresses().includes(address) || isLoopback(address),
     files: data.files,
     node: identity.node,
     usage: registry.usage,
