@@ -12,7 +12,7 @@
 //   web-1.web.instance          A AAAA SRV SVCB HTTPS TXT
 
 import { partOf, type Selection } from '../../registry/catalog/selection.ts';
-import { transportOf } from '../../registry/catalog/service-entry.ts';
+import { transportsOf } from '../../registry/catalog/service-entry.ts';
 import { dnsLabel } from '../../registry/records/names/dns-label.ts';
 import {
   asAnswered,
@@ -120,7 +120,7 @@ function underscoreOwner(sources: Sources, name: Name, labels: readonly string[]
   if (instance === undefined) {
     return owner(dependenciesOf(sources, selection), (type) => {
       const subject = { sources, name, selection };
-      return canBrowse && type === RecordType.PTR ? browseRecords(subject) : placeRecords(subject, type);
+      return canBrowse && type === RecordType.PTR ? browseRecords(subject, transport) : placeRecords(subject, type);
     });
   }
   if (!canBrowse) return undefined;
@@ -171,7 +171,7 @@ function subtypeOwner(sources: Sources, name: Name, of: ServiceType & { readonly
   const selection = withTransport(select(sources, label, byTagName(tag.slice(1))), transport);
   if (selection.size === 0) return undefined;
   return owner(dependenciesOf(sources, selection), (type) =>
-    type === RecordType.PTR ? browseRecords({ sources, name, selection }) : [],
+    type === RecordType.PTR ? browseRecords({ sources, name, selection }, transport) : [],
   );
 }
 
@@ -188,7 +188,7 @@ function sdInstanceOwner(sources: Sources, name: Name, of: ServiceType & { reado
 function withTransport(selection: Selection, transport: string): Selection {
   return partOf(
     selection,
-    [...selection.members()].filter(({ instance }) => transportOf(instance) === transport),
+    [...selection.members()].filter(({ instance }) => transportsOf(instance).includes(transport)),
   );
 }
 
@@ -221,7 +221,7 @@ function serviceTypeRecords({ zone, registry, remote }: Sources, name: Name): An
   for (const entry of catalog?.services() ?? []) {
     const { serving } = asAnswered(entry, catalog!);
     const transports = new Set(
-      serving.filter(({ instance }) => registry.sees(instance)).map(({ instance }) => transportOf(instance)),
+      serving.filter(({ instance }) => registry.sees(instance)).flatMap(({ instance }) => transportsOf(instance)),
     );
     for (const transport of transports) {
       const target = transportName(zone, entry.label, transport, remote);

@@ -6,7 +6,6 @@
 import { isIP } from 'node:net';
 import { addressOctets } from '../../common/host/address-octets.ts';
 import type { InstanceEntry, Selection, Versioned } from '../../registry/catalog/selection.ts';
-import { transportOf } from '../../registry/catalog/service-entry.ts';
 import { type Instance, weightOf } from '../../registry/records/instances/instance.ts';
 import { dnsLabel, instanceLabel, labelOctetsMax, serviceOctetsMax } from '../../registry/records/names/dns-label.ts';
 import { secondAddress } from '../../registry/records/nodes/second-address.ts';
@@ -173,7 +172,7 @@ export function metaStrings(meta: Readonly<Record<string, string>>): string[] {
  * DNS-SD browsing: `_web._tcp.service.D PTR web-1._web._tcp.service.D`, with SRV, TXT and address
  * records as glue (RFC 6763 section 12.1).
  */
-export function browseRecords({ sources, name, selection }: Subject): AnswerRecords {
+export function browseRecords({ sources, name, selection }: Subject, transport: string): AnswerRecords {
   const { zone } = sources;
   const ttl = ttlOf(zone, selection);
   const above = instancesName(zone, selection);
@@ -182,8 +181,7 @@ export function browseRecords({ sources, name, selection }: Subject): AnswerReco
     isTiered: false,
     recordsOf({ instance }) {
       const target =
-        nameOf(instanceLabel(instance)) +
-        transportName(zone, instance.service, transportOf(instance), instance.datacenter);
+        nameOf(instanceLabel(instance)) + transportName(zone, instance.service, transport, instance.datacenter);
       const srv = srvRecord({ sources, name: target, ttl, above }, instance);
       const glue = [srv.record, txtRecord(target, ttl, metaStrings(instance.meta)), ...srv.glue];
       return [{ record: pointerRecord(name, ttl, target), glue }];

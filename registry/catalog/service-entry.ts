@@ -27,6 +27,11 @@ export function transportOf(instance: Instance): string {
   return transports.has(instance.protocol) ? instance.protocol : 'tcp';
 }
 
+/** Consul's formats have no protocol, so a tag names a transport too. */
+export function transportsOf(instance: Instance): string[] {
+  return [transportOf(instance), ...instance.tags.map((tag) => tag.toLowerCase()).filter((tag) => transports.has(tag))];
+}
+
 export class ServiceEntry implements Versioned {
   /** Lower-case DNS label; unique in the catalog. */
   readonly label: string;
@@ -104,8 +109,8 @@ export class ServiceEntry implements Versioned {
   /** Instances with this protocol or tag, each as a single label, and this transport. */
   bySpoken(label: string, transport: string): Selection {
     this.#bySpoken ??= new GroupIndex(this.#whole.members(), (instance) =>
-      [instance.protocol, protocolOf(instance), ...instance.tags].map(
-        (each) => `${dnsLabel(each)}.${transportOf(instance)}`,
+      [instance.protocol, protocolOf(instance), ...instance.tags].flatMap((each) =>
+        transportsOf(instance).map((transport) => `${dnsLabel(each)}.${transport}`),
       ),
     );
     return this.#bySpoken.get(`${label}.${transport}`);
@@ -154,7 +159,7 @@ export class ServiceEntry implements Versioned {
   }
 
   #transports(): GroupIndex {
-    this.#byTransport ??= new GroupIndex(this.#whole.members(), (instance) => [transportOf(instance)]);
+    this.#byTransport ??= new GroupIndex(this.#whole.members(), transportsOf);
     return this.#byTransport;
   }
 

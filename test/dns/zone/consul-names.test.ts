@@ -46,3 +46,19 @@ test('an address as a name has that address', (t) => {
   t.deepEqual(zone.ask('c0000201.addr', 'AAAA').answer, []);
   for (const name of ['c00002.addr', 'g0000201.addr', 'x.c0000201.addr']) t.is(zone.ask(name).rcode, 3, name);
 });
+
+test('a tag names a transport, because a definition of Consul has no protocol', (t) => {
+  const zone = new TestZone({
+    registry: {
+      '/rollcall/services/syslog/a': { address: '10.0.0.1', port: 514, tags: ['UDP', 'tcp'] },
+      '/rollcall/services/syslog/b': { address: '10.0.0.2', port: 514 },
+    },
+  });
+  const countOf = (name: string, type = 'SRV') => zone.ask(`${name}.service`, type).answer.length;
+
+  t.deepEqual(
+    ['_syslog._udp', '_syslog._tcp', '_syslog._sctp', 'a._syslog._udp'].map((name) => countOf(name)),
+    [1, 2, 0, 1],
+  );
+  t.is(countOf('_syslog._udp', 'PTR'), 1);
+});
