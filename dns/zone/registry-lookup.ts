@@ -33,6 +33,8 @@ export class RegistryLookup {
   isStale = false;
   /** An address has led to a prepared query. Nothing tells the cache when its result changes. */
   hasQueryAddress = false;
+  /** The name has lost its last instance lately. */
+  hasDeparted = false;
   mayWait: boolean;
   readonly #resolver: Resolver;
   readonly #datacenter: string | undefined;
@@ -73,10 +75,14 @@ export class RegistryLookup {
     const [catalog, datacenter] = [this.list('routing'), this.#datacenter ?? this.#resolver.home.datacenter];
     const execution = catalog && executionOf(this.#resolver, { catalog, datacenter, name });
     if (execution === undefined) return undefined;
-    return {
-      execution,
-      selection: this.#ask(execution.question, this.#rights?.current(execution.query.Token) ?? fullAccess, undefined),
-    };
+    const selection = this.#ask(
+      execution.question,
+      this.#rights?.current(execution.query.Token) ?? fullAccess,
+      undefined,
+    );
+    // As in Consul, a query exists only while it finds something.
+    this.hasDeparted = false;
+    return { execution, selection };
   }
 
   /** Like `select`, but without zones and failover. */
@@ -138,6 +144,7 @@ export class RegistryLookup {
     }
     const { dependsOn, kind, tier } = resolution;
     if (kind === 'found') this.obstacle = undefined;
+    else if (!seen.selector.isPinned) this.hasDeparted ||= hasDeparted(seen.selector, tier);
     this.isStale ||= tier.isStale;
     if (rules?.showsAll(tier.datacenter) === false) reportHidden(tier.whole, access, tier.datacenter);
     return dependsOn === tier.selection ? tier.selection : versioned(tier.selection, dependsOn);
@@ -152,6 +159,11 @@ export class RegistryLookup {
       this.mayWait = false;
     }
   }
+}
+
+function hasDeparted(selector: Selector, { datacenter, label, place }: Known['tier']): boolean {
+  const { catalog } = place.source;
+  return catalog.departures.services(label).some((entry) => selector.select(entry, catalog, datacenter).size > 0);
 }
 
 /** Common top-level domains, and the last labels of private names. */

@@ -102,7 +102,7 @@ function insideDomain(sources: Sources, question: Question, labels: readonly str
   if (sources.virtual?.refusal !== undefined) return sources.virtual.refusal;
   if (obstacle !== undefined) return refusal(Rcode.SERVFAIL, errorOf(obstacle));
   registry.finish();
-  return result ?? absent(sources, labels);
+  return result ?? (registry.hasDeparted ? noData(sources, question.name, undefined) : absent(sources, labels));
 }
 
 /**

@@ -13,6 +13,7 @@ import { everyService } from '../records/routing/routing-keys.ts';
 import { readCopiedNode } from '../records/sync/copied-nodes.ts';
 import type { Occupant } from './address-index.ts';
 import { CatalogChanges } from './catalog-changes.ts';
+import type { Departures } from './departures.ts';
 import { FailedHosts } from './failed-hosts.ts';
 import type { HostNames } from './host-names.ts';
 import type { FullStore } from './may-be-held.ts';
@@ -85,6 +86,10 @@ export class Catalog implements Versioned {
   /** All host names that instances and nodes have as their address. */
   get hostNames(): HostNames {
     return this.#entries.hostNames;
+  }
+
+  get departures(): Departures {
+    return this.#entries.departures;
   }
 
   get unreadableCount(): number {

@@ -12,6 +12,7 @@ import { formatNode, type Node, nodeNameOf, shownNodeOf } from '../records/nodes
 import { AddressIndex, type Occupant } from './address-index.ts';
 import type { CatalogChanges } from './catalog-changes.ts';
 import { hasSameDefinition } from './catalog-parts.ts';
+import { Departures } from './departures.ts';
 import { HostNames } from './host-names.ts';
 import { NodeIndex } from './node-index.ts';
 import type { InstanceEntry, Revisions } from './selection.ts';
@@ -77,6 +78,7 @@ export class StoredEntries {
   readonly nodes = new NodeIndex<RecordedNode>();
   readonly unreadable = new Map<string, UnreadableEntry>();
   readonly hostNames = new HostNames();
+  readonly departures = new Departures();
   readonly changes: CatalogChanges;
   readonly #options: StoredEntriesOptions;
   readonly #entries = new Map<string, StoredEntry>();
@@ -141,6 +143,7 @@ export class StoredEntries {
       const old = replaced?.kind === 'instance' ? replaced.member : undefined;
       const service = this.#serviceFor(reading.instance.service);
       const member = service.put(old, this.#options.amend(key, reading.instance), revisions);
+      if (old?.instance.tags.some((tag) => !member.instance.tags.includes(tag))) this.departures.add(service, old);
       next = { layout, kind: 'instance', service, member, registered: reading.instance };
       if (!isReload || old === undefined || !isSameInstance(old, member)) this.#instanceChanged(next, old, revision);
     } else if (reading.kind === 'node') {
@@ -167,6 +170,7 @@ export class StoredEntries {
     if (entry.kind === 'instance') {
       const { service, member } = entry;
       service.delete(member);
+      this.departures.add(service, member);
       this.#instanceChanged(entry, undefined, revision);
       this.#recordChanged(entry, undefined, revision);
       if (service.size > 0) return;

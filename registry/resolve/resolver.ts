@@ -32,6 +32,8 @@ import { type Selector, spelled, wholeService } from './selector.ts';
 const sweepMs = 10_000;
 /** A cached answer is no question, so none is valid for longer. Subscriptions linger for longer. */
 const cachedMsMax = 5 * 60_000;
+/** A name exists for one or two such periods after its last instance has left. */
+const departedMs = 10 * 60_000;
 /** A placement ends when nobody has asked for a whole period. */
 const idleMs = 12 * 3_600_000;
 
@@ -237,6 +239,9 @@ export class Resolver implements Versioned {
     this.#timers = [
       clock.every(sweepMs, () => this.#placements.sweep(false)),
       clock.every(cachedMsMax, () => this.outdate()),
+      clock.every(departedMs, () => {
+        for (const { catalog } of this.#all()) catalog.departures.endPeriod();
+      }),
       clock.every(idleMs, () => this.#placements.sweep(true)),
     ];
   }

@@ -371,7 +371,7 @@ test('an answer follows every change of its service, and of nothing else', (t) =
   t.deepEqual(addresses(), ['10.0.0.3']);
   for (const id of ['web-sick', 'web-6', 'web-warn', 'web-leaving', 'web-2'])
     zone.delete(`/rollcall/services/web/${id}`);
-  t.is(zone.ask('web.service').rcode, 3);
+  t.deepEqual(addresses(), []);
   zone.put('/rollcall/services/web/web-7', '10.0.0.7:80');
   t.deepEqual(addresses(), ['10.0.0.7']);
 });
