@@ -12,6 +12,7 @@ import type { Pace } from '../common/client/pace.ts';
 import { serverFacts } from '../common/client/server-facts.ts';
 import { isLoopback } from '../common/config/host-port.ts';
 import { hardwareAddresses, hostNetwork } from '../common/host/host-network.ts';
+import { lookUpHost } from '../common/host/look-up-host.ts';
 import { shutdownProbe } from '../common/host/shutdown-probe.ts';
 import { systemAddresses } from '../common/host/system-lookup.ts';
 import { ownCertificateEndMs } from '../common/metrics/certificate-metrics.ts';
@@ -157,6 +158,7 @@ async function serve(setup: Setup): Promise<RunningRole> {
       listeners,
       protection,
       fetchKeys,
+      lookUpHost,
       deregister: () => stopServices(false),
     });
     closers.add(() => api.close({ hasSuccessor: expectsRestart() && listeners.every(({ isKept }) => isKept) }));

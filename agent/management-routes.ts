@@ -10,6 +10,8 @@ import type { Routes } from '../common/port/routes/routes.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
 import { type ListedAddress, listAddresses } from '../network/virtual/listed-addresses.ts';
 import { readSetup } from '../network/virtual/network-tools.ts';
+import { usualDomains } from '../registry/records/names/service-name.ts';
+import type { HostLookup } from '../registry/resolve/host-addresses.ts';
 import { UsageCache } from '../registry/usage/usage-cache.ts';
 import { addAclRoutes } from './acl/acl-routes.ts';
 import type { Agent } from './agent.ts';
@@ -41,6 +43,7 @@ export interface ManagementParts extends RoleEnvironment, Pick<AgentSettings, 'd
   readonly metrics: MetricsRegistry;
   readonly figures: ConsulFigures;
   readonly fetchKeys: FetchKeys;
+  readonly lookUpHost: HostLookup;
   /** Removes the registrations of this host, which cannot be taken back. Never rejects. */
   readonly deregister: () => Promise<void>;
 }
@@ -82,7 +85,12 @@ export function addManagementRoutes(
   addOperatorRoutes(router, coreSource(service));
   addLeaveRoutes(router, { ...environment, ...(leave && { leave }), access, deregister, node, registry, service });
   const monitors = logFeed === undefined ? [] : [addMonitorRoute(router, logFeed, node, limitList)];
-  const streams = [...monitors, addDirectRoutes(router, { clock, limitList, polls, registry })];
+  const names = {
+    domains: parts.domains ?? usualDomains,
+    hosts: () => registry.hostAddresses(parts.lookUpHost),
+    registry,
+  };
+  const streams = [...monitors, addDirectRoutes(router, { ...names, clock, limitList, polls })];
   if (upstream !== undefined) return streams;
   return [...streams, addEventRoutes(router, { ...environment, bodies, polls, recipient, service, startRevision })];
 }

@@ -31,6 +31,7 @@ export class RegistryReader implements RegistryView {
   readonly resolver: Resolver;
   readonly usage: HostRegistry['usage'];
   readonly directClients: HostRegistry['directClients'];
+  readonly hostAddresses: HostRegistry['hostAddresses'];
   readonly access: HostRegistry['access'];
   readonly foreignLayouts: HostRegistry['foreignLayouts'];
   readonly #registry: HostRegistry;
@@ -45,6 +46,7 @@ export class RegistryReader implements RegistryView {
     this.resolver = registry.resolver;
     this.usage = registry.usage;
     this.directClients = registry.directClients;
+    this.hostAddresses = (lookup) => registry.hostAddresses(lookup);
     this.access = registry.access;
     this.foreignLayouts = registry.foreignLayouts;
     this.catalog = registry.resolver.status.catalog;

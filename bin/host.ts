@@ -150,7 +150,12 @@ export async function start(
     const fail = (error: unknown): never => {
       throw reworded(name, error);
     };
-    const own = { ...environment, dns: () => neighbor, log: environment.log.child({ role: name }) };
+    const own = {
+      ...environment,
+      dns: () => neighbor,
+      domains: values.domain,
+      log: environment.log.child({ role: name }),
+    };
     const prepared = await (async () => parts[name].prepare(values, own, { last, handover }))().catch(fail);
     const start = async (shared: SharedParts): Promise<RunningRole> => {
       const role = await prepared.start(shared).catch(fail);

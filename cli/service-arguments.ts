@@ -1,6 +1,12 @@
 // Shared by the `service` verbs: their usage errors, and service names.
 
 import { nameCharsMax } from '../registry/records/instances/instance.ts';
+import {
+  labelsBefore,
+  parseServiceName,
+  type ServiceName,
+  usualDomains,
+} from '../registry/records/names/service-name.ts';
 import { everyService } from '../registry/records/routing/routing-keys.ts';
 import { ExitError } from './exit-error.ts';
 
@@ -12,12 +18,38 @@ export function usageError(message: string): ExitError {
 }
 
 export function serviceNameOf(args: readonly string[], verb: string): string {
+  return withServiceName([oneNameOf(args, verb)])[0]!;
+}
+
+export function oneNameOf(args: readonly string[], verb: string): string {
   const [name, ...more] = args;
   if (name === undefined || name === '' || more.length > 0) {
     throw usageError(`${verb} needs one argument, the name of the service`);
   }
   if (name.includes('/')) throw usageError(`"${name}" is not a service name: it contains a slash`);
   return name;
+}
+
+/** For commands about a whole service. They take the name with which it is registered, or its name in DNS. */
+export function withServiceName(args: readonly string[]): readonly string[] {
+  const [text = ''] = args;
+  const name = labelsBefore(text, usualDomains) && parseServiceName(text, usualDomains);
+  if (typeof name !== 'object') return args;
+  if (Object.keys(name).length === 1) return args.with(0, name.service);
+  throw usageError(`"${text}" says more than the name of a service, which is all that this command takes`);
+}
+
+/** For commands that ask as a client does. `flags` may have what the name lacks; an empty one is absent. */
+export function clientNameOf(
+  text: string,
+  flags: Partial<Record<'datacenter' | 'id' | 'portName' | 'tag', string>>,
+): ServiceName {
+  const name = parseServiceName(text, usualDomains);
+  if (typeof name === 'string') throw usageError(name);
+  const given = Object.entries(flags).filter(([, value]) => value);
+  const [, twice] = given.find(([field]) => field in name) ?? [];
+  if (twice === undefined) return { ...name, ...Object.fromEntries(given) };
+  throw usageError(`"${text}" leaves no room for "${twice}"; a dot in the name of a service is written as a hyphen`);
 }
 
 /** The same, or `*` for all services. */

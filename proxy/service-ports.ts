@@ -139,7 +139,13 @@ export async function openServicePorts(
     if (values.xdsListen !== undefined) {
       // Few hosts have this port, and the others do not load its code.
       const { openXdsPort } = await import('./xds/xds-port.ts');
-      xds = await openXdsPort(values.xdsListen, { ...environment, acls, hosts: services.hosts, registry });
+      xds = await openXdsPort(values.xdsListen, {
+        ...environment,
+        acls,
+        domains: values.domain,
+        hosts: services.hosts,
+        registry,
+      });
     }
     if (addresses !== undefined) {
       virtual = await VirtualPort.open(

@@ -7,7 +7,7 @@ import { seededRandom } from '../common/runtime/random.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
 import type { HostRegistry } from '../registry/host-registry.ts';
 import type { Instance } from '../registry/records/instances/instance.ts';
-import { HostAddresses } from '../registry/resolve/host-addresses.ts';
+import type { HostAddresses } from '../registry/resolve/host-addresses.ts';
 import { Balancer } from './balance/balancer.ts';
 import { Vacancies } from './balance/vacancies.ts';
 import { Complaints } from './reports/complaints.ts';
@@ -42,18 +42,16 @@ export function followServices(
   isHandingOver: () => boolean = () => false,
 ): Services {
   const { resolver, usage } = registry;
-  const hosts = new HostAddresses({ isOwn: () => false, lookup: lookUpHost, clock, log, limitList });
+  const hosts = registry.hostAddresses(lookUpHost);
   const vacancies = new Vacancies(resolver);
   let review: Timer | undefined;
   const unfollow = registry.onChange(() => {
-    hosts.follow(resolver.hostNames);
     vacancies.changed();
     review ??= clock.after(reviewMs, () => {
       review = undefined;
       balancer.review();
     });
   });
-  hosts.follow(resolver.hostNames);
   const isAvailable = (instance: Instance): boolean => /^(passing|warning)$/.test(balancer.statusOf(instance) ?? '');
   const complaints =
     usage &&
@@ -100,7 +98,6 @@ export function followServices(
       unfollow();
       unlist?.();
       review?.cancel();
-      hosts.close();
     },
   };
 }

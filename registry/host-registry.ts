@@ -24,6 +24,7 @@ import type { Keeper } from './keeper/keeper.ts';
 import type { KeyLayout } from './records/layouts/key-layout.ts';
 import { labelOfService } from './records/names/dns-label.ts';
 import { type Reporter, reporterName } from './records/reports/usage-keys.ts';
+import { HostAddresses, type HostLookup } from './resolve/host-addresses.ts';
 import { Resolver } from './resolve/resolver.ts';
 import type { AccessTo } from './sites/site-access.ts';
 import { homeOf } from './sites/site-options.ts';
@@ -62,6 +63,7 @@ export class HostRegistry {
   readonly #options: HostRegistryOptions;
   readonly #reporter: UsageReporter | undefined;
   #traffic: TrafficReporter | undefined;
+  #hosts: HostAddresses | undefined;
   readonly #keeper: Keeper;
   readonly #counter: HealthCounter;
   #counts: HealthCounts | undefined;
@@ -214,6 +216,13 @@ export class HostRegistry {
     return this.#traffic;
   }
 
+  /** The addresses of the host names that instances have. Their lookups begin with the first call. */
+  hostAddresses(lookup: HostLookup): HostAddresses {
+    this.#hosts ??= new HostAddresses({ ...this.#options, isOwn: () => false, lookup });
+    this.#hosts.follow(this.resolver.hostNames);
+    return this.#hosts;
+  }
+
   /** The agent of this process wants these changes in the cluster. */
   setOwn(records: OwnRecords): void {
     if (this.#own.set(records, this.resolver.node)) this.#tell();
@@ -253,6 +262,7 @@ export class HostRegistry {
     this.#traffic?.close();
     await this.leave();
     this.resolver.close();
+    this.#hosts?.close();
     this.datacenters.close();
     this.pace.close();
   }
@@ -283,6 +293,7 @@ export class HostRegistry {
   }
 
   #tell(): void {
+    this.#hosts?.follow(this.resolver.hostNames);
     for (const listener of this.#listeners) listener();
   }
 }

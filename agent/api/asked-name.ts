@@ -4,14 +4,12 @@ import type { Context } from 'koa';
 import { knownCallerOf } from '../../access/acl/host-acls.ts';
 import { toRead, toReadAny } from '../../access/acl/rights.ts';
 import { limitsOf, registeredNames, seenWith } from '../../access/acl/sight.ts';
-import {
-  type DirectQuery,
-  directAllotments,
-  directNameCharsMax,
-  queryOfName,
-} from '../../registry/direct/direct-name.ts';
+import { directList, type ListSources, resolveDirect } from '../../registry/direct/direct-list.ts';
+import { type DirectQuery, queryOfName } from '../../registry/direct/direct-name.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import type { DirectKind } from '../../registry/records/reports/usage-record.ts';
-import type { Known, Unavailable } from '../../registry/resolve/resolution.ts';
+import type { HostAddresses } from '../../registry/resolve/host-addresses.ts';
+import { type Known, type Resolution, settled, type Unavailable } from '../../registry/resolve/resolution.ts';
 import { Refusal } from '../refusal.ts';
 import type { RegistryReader } from '../registry-reader.ts';
 import { tokenIn } from '../requests/api-access.ts';
@@ -19,48 +17,75 @@ import { callerOf } from '../requests/caller.ts';
 import { datacenterIn } from '../requests/other-datacenters.ts';
 import type { Delivery } from './polling-clients.ts';
 
+export interface NameSources {
+  readonly registry: RegistryReader;
+  readonly hosts: () => HostAddresses;
+  readonly domains: readonly string[];
+}
+
 /** Each look is decided by the ACLs of that moment. */
 export class AskedName {
   readonly context: Context;
   readonly name: string;
   readonly query: DirectQuery;
   readonly #registry: RegistryReader;
+  readonly #sources: ListSources;
 
-  constructor(context: Context, name: string, registry: RegistryReader) {
-    if (name === '' || name.length > directNameCharsMax) {
-      throw new Refusal(400, `the name of a service has 1 to ${directNameCharsMax} characters`);
-    }
+  constructor(context: Context, name: string, { domains, hosts, registry }: NameSources) {
+    const [query, datacenter] = [queryOfName(name, domains), datacenterIn(context.query)?.toLowerCase() || undefined];
+    if (typeof query === 'string') throw new Refusal(400, query);
+    if (datacenter && (query.datacenter ?? datacenter) !== datacenter)
+      throw new Refusal(400, `${name} is not in ${datacenter}`);
     this.context = context;
     this.name = name;
-    this.query = { ...queryOfName(name), datacenter: datacenterIn(context.query)?.toLowerCase() || undefined };
+    this.query = { datacenter, ...query };
     this.#registry = registry;
+    this.#sources = { resolver: registry.resolver, hosts: hosts() };
   }
 
-  /** Waits for what must be read. Rejects with a Refusal if the token may not read the service, whose list would be empty. */
-  async prepare(): Promise<void> {
+  /**
+   * Resolves with the number of instances that the service has, when it has been read. Rejects with a Refusal if the
+   * token may not read the service, whose list would be empty.
+   */
+  async prepare(): Promise<number> {
     const [{ resolver }, caller] = [this.#registry, callerOf(this.context)];
     await this.#registry.ownChanges({ service: resolver.serviceOf(this.query.service) });
-    await resolver.settle(this.query);
+    const { tiers } = await resolver.settle({ ...this.query, selector: undefined });
     const [service, { datacenter }] = [resolver.serviceOf(this.query.service), this.query];
     const maySee = registeredNames(resolver.status.catalog, service).some((it) =>
       caller.access.has(toRead('service', it, datacenter)),
     );
     // A refusal must not tell how a hidden service is spelled.
     caller.permit(...(maySee ? [] : [toRead('service', service, datacenter)]), toReadAny('node'));
+    return tiers.reduce((sum, { whole, zone }) => sum + (zone === undefined ? whole.size : 0), 0);
   }
 
-  look(): Known | Unavailable {
-    const { resolver } = this.#registry;
-    const limits = limitsOf(callerOf(this.context).view(), resolver.status.catalog, this.query.datacenter);
-    return resolver.resolve(
-      limits ? { ...this.query, selector: seenWith(this.query.selector, limits) } : this.query,
-      false,
+  /** Rejects with a Refusal if a service has this very name, whose dots have been read as those of a tag. */
+  async refuseIfService(): Promise<void> {
+    const { name, query } = this;
+    if (query.tag === undefined || !callerOf(this.context).access.may(toRead('service', name))) return;
+    if ((await this.#registry.resolver.settle({ service: name })).kind !== 'found') return;
+    throw new Refusal(
+      400,
+      `${name} means a tag of ${query.service}; write the service ${name} as ${labelOfService(name)}`,
     );
   }
 
+  look(mayWait?: false): Known | Unavailable;
+  look(mayWait: boolean): Resolution;
+  look(mayWait = false): Resolution {
+    const limits = limitsOf(callerOf(this.context).view(), this.#registry.catalog, this.query.datacenter);
+    const query = limits ? { ...this.query, selector: seenWith(this.query.selector, limits) } : this.query;
+    return resolveDirect(this.#sources, query, mayWait);
+  }
+
+  settle(): Promise<Known | Unavailable> {
+    return settled((mayWait) => this.look(mayWait));
+  }
+
   delivery(resolution: Known | undefined): Delivery {
-    const allotments = resolution === undefined ? [] : directAllotments(this.#registry.resolver, resolution);
-    return { name: this.name, service: this.query.service, allotments };
+    const targets = resolution === undefined ? [] : directList(this.#sources, resolution);
+    return { name: this.name, service: this.query.service, targets };
   }
 
   count(direct: DirectKind, resolution: Known | Unavailable): void {

@@ -7,21 +7,20 @@ import type { Routes } from '../../common/port/routes/routes.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { LimitList } from '../../common/runtime/limits/limit-list.ts';
 import { type ResolvedList, resolvedListOf, resolvePath } from '../../registry/direct/resolved-list.ts';
-import type { RegistryReader } from '../registry-reader.ts';
+import type { Known, Unavailable } from '../../registry/resolve/resolution.ts';
 import { callerOf } from '../requests/caller.ts';
 import type { CatalogPolls } from '../requests/long-polls.ts';
 import { refusalFor } from '../requests/other-datacenters.ts';
 import { first, readQuery } from '../requests/read-query.ts';
 import { holdRequest } from '../requests/request-holder.ts';
-import { AskedName } from './asked-name.ts';
-import { type Delivery, PollingClients } from './polling-clients.ts';
+import { AskedName, type NameSources } from './asked-name.ts';
+import { type Delivery, labelOf, PollingClients } from './polling-clients.ts';
 import { addTraefikRoute } from './traefik-route.ts';
 
 /** A watch runs its command between two requests, for a minute at most. */
 const watchPauseMs = 75_000;
 
-export interface DirectRoutesOptions {
-  readonly registry: RegistryReader;
+export interface DirectRoutesOptions extends NameSources {
   readonly polls: CatalogPolls;
   readonly clock: Clock;
   readonly limitList?: LimitList | undefined;
@@ -38,7 +37,7 @@ export function addDirectRoutes(router: Routes, options: DirectRoutesOptions): {
   let waits = 0;
   options.limitList?.add(clients.limit);
   router.get(`${resolvePath}/:name`, reads('per row'), async (context) => {
-    const asked = new AskedName(context, context.params.name!, options.registry);
+    const asked = new AskedName(context, context.params.name!, options);
     setJsonBody(context, await resolvedFor(asked, parts, `:resolve:${waits++}`));
   });
   addTraefikRoute(router, parts);
@@ -50,20 +49,19 @@ async function resolvedFor(asked: AskedName, parts: Parts, waitKey: string): Pro
   const { context, name, query } = asked;
   const { clients, polls, registry } = parts;
   const { resolver } = registry;
-  const [label, known, { waitMs }] = [first(context.query.client), first(context.query.hash), readQuery(context.query)];
+  const [label, known, { waitMs }] = [labelOf(context), first(context.query.hash), readQuery(context.query)];
   const listOf = (delivery: Delivery): ResolvedList =>
-    resolvedListOf(resolver.serviceOf(query.service), delivery.allotments, resolver.home.datacenter);
+    resolvedListOf(resolver.serviceOf(query.service), delivery.targets, resolver.home.datacenter);
   const asker = label ? { label, subject: `${name} ${query.datacenter}` } : undefined;
   const earlier = asker && clients.known(context, asker);
   const isLeaving = context.query.leave !== undefined;
   if (isLeaving) earlier?.end();
   else earlier?.expectWithin(watchPauseMs);
-  await asked.prepare();
+  if ((await asked.prepare()) === 0) await asked.refuseIfService();
   const client = asker && !isLeaving ? clients.of(context, asker) : undefined;
-  const answer = (): ResolvedList => {
+  const answer = (resolution: Known | Unavailable): ResolvedList => {
     client?.expectWithin(watchPauseMs);
     if (known !== undefined && known === client?.hash) client.accept();
-    const resolution = asked.look();
     asked.count('watch', resolution);
     if (resolution.kind === 'unavailable') throw refusalFor(resolution.obstacle, resolver);
     const delivery = asked.delivery(resolution);
@@ -73,22 +71,22 @@ async function resolvedFor(asked: AskedName, parts: Parts, waitKey: string): Pro
     if (list.hash === known) client?.accept();
     return list;
   };
-  const list = answer();
+  const list = answer(await asked.settle());
   if (list.hash !== known) return list;
+  const changed = (): void => polls.changed(waitKey);
   const isKnown = (): boolean => {
     const resolution = callerOf(context).access.isRefused ? undefined : asked.look();
-    return (
-      resolution !== undefined &&
-      (resolution.kind === 'unavailable' || listOf(asked.delivery(resolution)).hash === known)
-    );
+    if (resolution === undefined) return false;
+    return resolution.kind === 'unavailable' || listOf(asked.delivery(resolution)).hash === known;
   };
-  const unsubscribe = resolver.subscribe(query, () => polls.changed(waitKey));
+  const ends = [resolver.subscribe(query, changed), parts.hosts().onChange(changed)];
   client?.expectWithin(2 * waitMs + watchPauseMs);
   await holdRequest(polls, context, { key: waitKey, waitMs, isKnown }).finally(() => {
-    unsubscribe();
+    for (const end of ends) end();
     client?.expectWithin(watchPauseMs);
   });
-  if (context.writable && !context.req.socket.readableEnded) return asked.prepare().then(answer);
+  if (context.writable && !context.req.socket.readableEnded)
+    return answer(await asked.prepare().then(() => asked.settle()));
   client?.end();
   return list;
 }

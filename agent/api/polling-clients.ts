@@ -9,9 +9,10 @@ import { FairShare } from '../../common/runtime/limits/fair-share.ts';
 import { shortText } from '../../common/runtime/limits/holder-names.ts';
 import type { ClientFacts, DirectClient } from '../../registry/direct/direct-client.ts';
 import type { DirectClients } from '../../registry/direct/direct-clients.ts';
+import type { Target } from '../../registry/direct/direct-list.ts';
 import { type Holding, listOf } from '../../registry/direct/holding.ts';
-import type { Allotment } from '../../registry/resolve/allotments.ts';
 import { Refusal } from '../refusal.ts';
+import { first } from '../requests/read-query.ts';
 import { clientOf } from '../requests/request-holder.ts';
 
 const clientsMax = 500;
@@ -22,7 +23,7 @@ const silentMsMax = 900_000;
 export interface Delivery {
   readonly name: string;
   readonly service: string;
-  readonly allotments: readonly Allotment[];
+  readonly targets: readonly Target[];
 }
 
 /** `label` tells programs apart that ask for one `subject` from one address. */
@@ -63,7 +64,7 @@ export class PollingClient {
     this.#names.clear();
     for (const delivery of deliveries) {
       const holding = before.get(delivery.name)?.holding ?? directClients.hold(this.#client, delivery.service, true);
-      directClients.offer(holding, delivery.service, listOf(delivery.allotments.map(({ instance }) => instance)));
+      directClients.offer(holding, delivery.service, listOf(delivery.targets.map(({ instance }) => instance)));
       this.#names.set(delivery.name, { ...delivery, holding });
     }
     for (const [name, { holding }] of before) if (!this.#names.has(name)) holding.release(clock.monotonicMs());
@@ -98,6 +99,20 @@ export class PollingClient {
     this.#options.directClients.remove(this.#client);
     this.#onEnd();
   }
+}
+
+/** Undefined unless the request is that of a direct client. A person who looks with curl must not delay drains. */
+export function labelOf(context: Context): string | undefined {
+  const [, route] = /^\/v1\/rollcall\/(traefik|resolve)\b/i.exec(context.path) ?? [];
+  // Traefik has the name of Go's library.
+  const isTraefik = route === 'traefik' && /^(?:Go-http-client|Traefik)/i.test(context.get('user-agent'));
+  return route && (first(context.query.client) || (isTraefik ? 'Traefik' : undefined));
+}
+
+/** Has operators told of a direct client that is refused again and again. */
+export function noteRefusal(context: Context, { message }: Refusal, directClients: DirectClients): void {
+  const label = labelOf(context);
+  if (label !== undefined) directClients.refuse(factsOf(context, { label, subject: '' }).name, message);
 }
 
 function factsOf(context: Context, { label, subject }: Asker): ClientFacts {

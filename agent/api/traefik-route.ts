@@ -8,24 +8,25 @@ import { formatHostPort } from '../../common/config/host-port.ts';
 import { setJsonBody } from '../../common/port/routes/json-answer.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import type { Instance } from '../../registry/records/instances/instance.ts';
+import { sleep } from '../../common/runtime/wait.ts';
+import type { Target } from '../../registry/direct/direct-list.ts';
 import { namedProtocol } from '../../registry/records/instances/named-ports.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { weightOfShare } from '../../registry/resolve/allotments.ts';
 import { Refusal } from '../refusal.ts';
 import type { RegistryReader } from '../registry-reader.ts';
 import { callerOf } from '../requests/caller.ts';
-import { refusalFor } from '../requests/other-datacenters.ts';
-import { first } from '../requests/read-query.ts';
-import { AskedName } from './asked-name.ts';
-import type { Delivery, PollingClient, PollingClients } from './polling-clients.ts';
+import { datacenterIn, refusalFor } from '../requests/other-datacenters.ts';
+import { AskedName, type NameSources } from './asked-name.ts';
+import { type Delivery, labelOf, type PollingClient, type PollingClients } from './polling-clients.ts';
 
 /** Traefik counts as silent when it has missed three polls, within these bounds. */
 const traefikPauseMs = { min: 20_000, max: 600_000 } as const;
-const traefikNamesMax = 1_000;
+/** In all names of one request together. */
+const instancesMax = 50_000;
+const sliceMs = 5;
 
-interface TraefikParts {
-  readonly registry: RegistryReader;
+interface TraefikParts extends NameSources {
   readonly clients: PollingClients;
   readonly clock: Clock;
 }
@@ -40,31 +41,46 @@ export function addTraefikRoute(router: Routes, parts: TraefikParts): void {
 async function deliveriesForTraefik(context: Context, parts: TraefikParts): Promise<Delivery[]> {
   const { clients, clock, registry } = parts;
   const named = [context.query.service ?? []].flat().flatMap((text) => text.split(','));
-  // Traefik has the name of Go's library. A person who looks with curl must not delay drains.
-  const isTraefik = /^(?:Go-http-client|Traefik)/i.test(context.get('user-agent'));
-  const label = first(context.query.client) || (isTraefik ? 'Traefik' : undefined);
+  const label = labelOf(context);
   const asker = label === undefined ? undefined : { label, subject: named.join() };
   const earlier = asker && clients.known(context, asker);
   if (earlier !== undefined) notePoll(earlier, clock);
   const names = new Set(named.length > 0 ? named : await visibleServices(context, registry));
-  if (names.size > traefikNamesMax) throw new Refusal(400, `name at most ${traefikNamesMax} services in ?service=`);
-  const asked = [...names].map((name) => new AskedName(context, name, registry));
-  await Promise.all(asked.map((each) => each.prepare()));
+  const asked = [...names].map((name) => new AskedName(context, name, parts));
+  const sizes = await Promise.all(asked.map((each) => each.prepare()));
+  if (sizes.reduce((sum, size) => sum + size, 0) > instancesMax) {
+    throw new Refusal(400, `these services have more than ${instancesMax} instances; name fewer in ?service=`);
+  }
+  const waits: Promise<unknown>[] = [];
+  for await (const each of inSlices(asked, clock)) waits.push(each.settle());
+  await Promise.all(waits);
   const client = asker && clients.of(context, asker);
   if (client !== undefined && client !== earlier) notePoll(client, clock);
-  const deliveries = asked.map((each) => {
+  const deliveryOf = (each: AskedName): Delivery => {
     const resolution = each.look();
     if (client !== undefined && named.length > 0) each.count('traefik', resolution);
     if (resolution.kind !== 'unavailable') return each.delivery(resolution);
-    // One name that depends on an unreachable datacenter must not hold back the changes of the others.
-    const isFar = resolution.obstacle.datacenter !== undefined && each.query.datacenter === undefined;
-    const delivery = client?.lastOf(each.name) ?? (isFar ? each.delivery(undefined) : undefined);
+    // One name that depends on an unreachable datacenter or name server must not hold back the changes of the others.
+    const { cause, datacenter } = resolution.obstacle;
+    const isFar = cause === 'unresolved' || (datacenter !== undefined && !datacenterIn(context.query));
+    const delivery = client?.lastOf(each.name) ?? (isFar && cause !== 'unknown' ? each.delivery(undefined) : undefined);
     if (delivery === undefined) throw refusalFor(resolution.obstacle, registry.resolver);
     return delivery;
-  });
-  const best = deliveries.map((it) => ({ ...it, allotments: it.allotments.filter(({ priority }) => priority === 0) }));
+  };
+  const deliveries: Delivery[] = [];
+  for await (const each of inSlices(asked, clock)) deliveries.push(deliveryOf(each));
+  const best = deliveries.map((it) => ({ ...it, targets: it.targets.filter(({ priority }) => priority === 0) }));
   client?.offer(best);
   return best;
+}
+
+/** Gives the other work of the host a turn every few milliseconds. */
+async function* inSlices<Item>(items: readonly Item[], clock: Clock): AsyncGenerator<Item> {
+  let endMs = clock.monotonicMs() + sliceMs;
+  for (const item of items) {
+    if (clock.monotonicMs() > endMs) endMs = await sleep(clock, 0).then(() => clock.monotonicMs() + sliceMs);
+    yield item;
+  }
 }
 
 function notePoll(client: PollingClient, clock: Clock): void {
@@ -80,19 +96,22 @@ async function visibleServices(context: Context, registry: RegistryReader): Prom
   // A forgotten token must not empty Traefik's configuration.
   callerOf(context).permit(toReadAny('service'), toReadAny('node'));
   const { may } = callerOf(context).view();
-  const labels = Array.from(catalog.services(), ({ name }) => labelOfService(name));
-  return labels.filter((label) => registeredNames(catalog, label).some((name) => may(toRead('service', name)))).sort();
+  const services = [...catalog.services(), ...catalog.departures.services()].map(({ label }) => label);
+  const isVisible = (label: string): boolean =>
+    registeredNames(catalog, registry.resolver.serviceOf(label)).some((name) => may(toRead('service', name)));
+  return [...services, ...catalog.routing.aliases.keys()].filter(isVisible).sort();
 }
 
 /** Only services, to which the operator's routers refer as `web@http`. Traefik has no priorities. */
 function traefikConfiguration(deliveries: readonly Delivery[], { resolver }: RegistryReader): object {
-  const urlOf = (instance: Instance): string => {
+  const urlOf = ({ address, instance }: Target): string => {
     const protocol = namedProtocol(instance) ?? resolver.rules.of(labelOfService(instance.service)).protocol ?? '';
     const scheme = ['grpc', 'h2c', 'http2'].includes(protocol) ? 'h2c' : protocol === 'https' ? 'https' : 'http';
-    return `${scheme}://${formatHostPort({ host: instance.address, port: instance.port })}`;
+    // Traefik verifies the certificate of a server by the name in its URL.
+    return `${scheme}://${formatHostPort({ host: scheme === 'https' ? instance.address : address, port: instance.port })}`;
   };
-  const services = deliveries.map(({ allotments, name }) => {
-    const servers = allotments.map(({ instance, share }) => ({ url: urlOf(instance), weight: weightOfShare(share) }));
+  const services = deliveries.map(({ name, targets }) => {
+    const servers = targets.map((target) => ({ url: urlOf(target), weight: weightOfShare(target.share) }));
     // Traefik refuses a load balancer that has no setting and no server.
     return [name, { loadBalancer: { passHostHeader: true, servers } }];
   });

@@ -60,7 +60,7 @@ function noPathTo(name: string, [own, ...others]: readonly string[]): Refusal {
 export function refusalFor(obstacle: Obstacle, { home, others }: Pick<Resolver, 'home' | 'others'>): Refusal {
   const { cause, datacenter, problem } = obstacle;
   if (cause === 'unknown') return noPathTo(datacenter!, [home.datacenter, ...others]);
-  if (cause === 'undecided' || cause === 'unregistered') return new Refusal(500, obstacleText(obstacle));
+  if (['undecided', 'unregistered', 'unresolved'].includes(cause)) return new Refusal(500, obstacleText(obstacle));
   if (datacenter !== undefined) {
     return new Refusal(
       500,

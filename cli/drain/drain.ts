@@ -26,7 +26,7 @@ import { readNodes } from '../reads/node-read.ts';
 import { type ListedInstance, readRegistry } from '../reads/registry-read.ts';
 import { readRoutingIfAllowed } from '../reads/routing-read.ts';
 import { findInstance } from '../service/find-instance.ts';
-import { usageError } from '../service-arguments.ts';
+import { usageError, withServiceName } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, durationFlag, flag } from '../verb.ts';
 import { type MarkChange, type Marked, markDrained, markNode, readMarks, readNodeMark } from './drain-marks.ts';
@@ -58,7 +58,7 @@ export const serviceDrain = defineVerb({
   details: `${details}It lasts until --undo, also over reboots, unless somebody removes the instance or it is absent for 30 days.`,
   options,
   async run({ args, values, session }) {
-    const [service, id, ...more] = args;
+    const [service, id, ...more] = withServiceName(args);
     if (!service || !id || more.length > 0) {
       throw usageError('service drain needs two arguments, the name of the service and the id of the instance');
     }

@@ -1,10 +1,14 @@
 // What a command says if nobody knows the service that was asked for: the names that are close.
-// Most often, a word was mistyped, or the service was registered under another name.
+// Most often, a word was mistyped, or the service was registered under another name. Also: which service a name means.
 
 import { nearestNames } from '../../common/config/nearest.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
+import type { ServiceName } from '../../registry/records/names/service-name.ts';
 import { aliasRecords, unaliased } from '../../registry/records/routing/service-alias.ts';
 import { ifAllowed } from '../exit-error.ts';
+import { clientNameOf } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
+import { readAllLayouts } from './all-layouts.ts';
 import { readRows, readServiceNames } from './registry-read.ts';
 import { routingOf } from './routing-read.ts';
 
@@ -39,4 +43,13 @@ async function otherName(session: Session, service: string, names: readonly stri
   return target === service
     ? suggestion(nearestNames(service, names, suggestionsMax))
     : `; it is an alias of ${target}`;
+}
+
+/** Like `clientNameOf`, except that a service which is registered under this very name, with its dots, comes first. */
+export async function readClientName(
+  session: Session,
+  ...[text, flags]: Parameters<typeof clientNameOf>
+): Promise<ServiceName> {
+  const isRegistered = text.includes('.') && (await readAllLayouts(session, text)).instances.length > 0;
+  return isRegistered ? { ...clientNameOf(labelOfService(text), flags), service: text } : clientNameOf(text, flags);
 }

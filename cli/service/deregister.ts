@@ -12,7 +12,7 @@ import { syncHolder } from '../../registry/records/sync/sync-records.ts';
 import { changeWithNote } from '../change-author.ts';
 import { askCluster } from '../cluster-call.ts';
 import type { ListedInstance } from '../reads/registry-read.ts';
-import { usageError } from '../service-arguments.ts';
+import { usageError, withServiceName } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, noOptions } from '../verb.ts';
 import { findInstance } from './find-instance.ts';
@@ -23,7 +23,7 @@ export const serviceDeregister = defineVerb({
   summary: 'removes an instance from the registry',
   options: noOptions,
   async run({ args, session }) {
-    const [service, id, ...more] = args;
+    const [service, id, ...more] = withServiceName(args);
     if (!service || !id || more.length > 0) {
       throw usageError('service deregister needs two arguments, the name of the service and the id of the instance');
     }

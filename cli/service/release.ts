@@ -6,7 +6,7 @@ import { changeWithNote } from '../change-author.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { serviceHint } from '../reads/known-names.ts';
 import { readRegistry } from '../reads/registry-read.ts';
-import { usageError } from '../service-arguments.ts';
+import { usageError, withServiceName } from '../service-arguments.ts';
 import { defineVerb, noOptions } from '../verb.ts';
 
 export const serviceRelease = defineVerb({
@@ -15,7 +15,7 @@ export const serviceRelease = defineVerb({
   summary: 'drops instances that are held although their agents are unreachable',
   options: noOptions,
   async run({ args, session }) {
-    const [service, id, ...more] = args;
+    const [service, id, ...more] = withServiceName(args);
     if (!service || more.length > 0) {
       throw usageError('service release needs the name of a service, and optionally the id of an instance');
     }

@@ -2,16 +2,20 @@
 // It asks the agent of its host, so that drains wait for the command, and reads the cluster only if there is no agent.
 
 import { basename } from 'node:path';
+import { silentLogger } from '../../common/log.ts';
 import { printableLine } from '../../common/printable-text.ts';
 import { createBackoff } from '../../common/runtime/backoff.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { jsonAs } from '../../common/runtime/json-in.ts';
 import { hiddenName } from '../../common/runtime/limits/holder-names.ts';
 import { sleep } from '../../common/runtime/wait.ts';
-import { directAllotments, queryOfName } from '../../registry/direct/direct-name.ts';
+import { directList, resolveDirect } from '../../registry/direct/direct-list.ts';
 import { type ResolvedList, resolvedList, resolvedListOf, resolvePath } from '../../registry/direct/resolved-list.ts';
+import { formatServiceName, type ServiceName } from '../../registry/records/names/service-name.ts';
 import { unaliased } from '../../registry/records/routing/service-alias.ts';
-import { obstacleText } from '../../registry/resolve/resolution.ts';
+import { HostAddresses } from '../../registry/resolve/host-addresses.ts';
+import { selectorOf } from '../../registry/resolve/name-selector.ts';
+import { obstacleText, settled } from '../../registry/resolve/resolution.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { type LocalAgent, NoAgent } from '../local-agent.ts';
 import { readAliases } from '../reads/routing-read.ts';
@@ -30,9 +34,7 @@ const leaveMs = 1_000;
 const clusterPollMs = 1_000;
 
 export interface WatchRequest {
-  /** As `queryOfName` reads it. */
-  readonly name: string;
-  readonly datacenter: string | undefined;
+  readonly name: ServiceName;
   /** Empty: the lists are printed. */
   readonly command: readonly string[];
   /** Undefined if the user has named a cluster. */
@@ -64,7 +66,7 @@ export async function watchResolved(session: Session, request: WatchRequest): Pr
         await apply(session, { ...request, isFirst, signal }, list);
         applied = list.hash;
       }
-      if (problem !== '') out.complain(`${request.name} is up to date again`);
+      if (problem !== '') out.complain(`${formatServiceName(request.name)} is up to date again`);
       problem = '';
       backoff.reset();
     } catch (error) {
@@ -93,7 +95,8 @@ async function apply({ clock, env, out, printer }: Session, run: Run, list: Reso
   const isJson = printer.format === 'json';
   const lines = list.instances.map(({ hostPort, weight }) => `${printableLine(hostPort)} ${weight}\n`);
   const input = isJson ? `${JSON.stringify(list)}\n` : lines.join('');
-  if (lines.length === 0) out.complain(`Warning: ${name} has no available instance, so the list is empty`);
+  if (lines.length === 0)
+    out.complain(`Warning: ${formatServiceName(name)} has no available instance, so the list is empty`);
   if (command.length === 0) return out.write(isJson ? input : `${input}\n`);
   const { failure, hasStarted } = await runWithin(command, { clock, env, input, signal, timeoutMs: commandMs });
   if (isFirst && !hasStarted) throw new MissingCommand(exitCodes.error, failure!);
@@ -104,6 +107,9 @@ class ListSource {
   readonly #session: Session;
   readonly #request: WatchRequest;
   readonly #signal: AbortSignal;
+  /** For the lists from the cluster. */
+  readonly #hosts: HostAddresses;
+  #reads = 0;
   /** Once the agent has answered, it is waited for. Its answers have a history, and outlast the cluster. */
   #way: 'agent' | 'cluster' | undefined;
 
@@ -111,6 +117,12 @@ class ListSource {
     this.#signal = signal;
     this.#session = session;
     this.#request = request;
+    this.#hosts = new HostAddresses({
+      clock: session.clock,
+      isOwn: () => false,
+      log: silentLogger,
+      lookup: session.lookUpHost,
+    });
   }
 
   /** With the hash of the list that is in use, this waits for some time for another. */
@@ -131,21 +143,22 @@ class ListSource {
 
   /** Drains no longer wait for this process. Never rejects. */
   async leave(): Promise<void> {
+    this.#hosts.close();
     if (this.#way !== 'agent' || this.#request.command.length === 0) return;
     await this.#request.agent!.request({ target: this.#target({ leave: '' }), timeoutMs: leaveMs }).catch(() => {});
   }
 
   /** A restart with the same command takes the place of its predecessor. Arguments may be secret, so they are hashed. */
   #target(more: Readonly<Record<string, string>>): string {
-    const { command, datacenter, name } = this.#request;
+    const { command, name } = this.#request;
     const client = `service resolve -- ${basename(command[0] ?? '')} ${hiddenName('', JSON.stringify(command)).trim()}`;
     // A person who only looks at the lists must not delay drains.
     const query = new URLSearchParams({
       ...more,
       ...(command.length > 0 && { client }),
-      ...(datacenter && { dc: datacenter }),
+      ...(name.datacenter && { dc: name.datacenter }),
     });
-    return `${resolvePath}/${encodeURIComponent(name)}?${query}`;
+    return `${resolvePath}/${encodeURIComponent(formatServiceName(name))}?${query}`;
   }
 
   async #fromAgent(agent: LocalAgent, applied: string | undefined): Promise<ResolvedList> {
@@ -158,13 +171,16 @@ class ListSource {
   }
 
   async #fromCluster(): Promise<ResolvedList> {
-    const { datacenter, name } = this.#request;
-    const query = { ...queryOfName(name), datacenter };
-    const service = unaliased(await readAliases(this.#session), query.service);
+    const [{ name }, hosts] = [this.#request, this.#hosts];
+    const service = unaliased(await readAliases(this.#session), name.service);
+    const query = { service, datacenter: name.datacenter, selector: selectorOf(name) };
     return withResolver(this.#session, { service, namesDatacenter: true }, async (resolver) => {
-      const resolution = await resolver.settle({ ...query, service });
+      // This reads the datacenters whose host names matter.
+      await resolver.settle(query);
+      hosts.follow(Object.assign(new Set(resolver.hostNames), { version: this.#reads++ }));
+      const resolution = await settled((mayWait) => resolveDirect({ hosts, resolver }, query, mayWait));
       if (resolution.kind === 'unavailable') throw new Error(obstacleText(resolution.obstacle));
-      return resolvedListOf(service, directAllotments(resolver, resolution), resolver.home.datacenter);
+      return resolvedListOf(service, directList({ hosts, resolver }, resolution), resolver.home.datacenter);
     });
   }
 }

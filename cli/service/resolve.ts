@@ -2,15 +2,14 @@
 // the resolver that DNS and the proxy ask.
 
 import { printableLine } from '../../common/printable-text.ts';
-import { nameOfQuery } from '../../registry/direct/direct-name.ts';
 import { routingPrefix } from '../../registry/records/routing/routing-keys.ts';
+import { selectorOf } from '../../registry/resolve/name-selector.ts';
 import { type Known, obstacleText, type Query, type Unavailable } from '../../registry/resolve/resolution.ts';
-import { atPortNamed, byTag } from '../../registry/resolve/selector.ts';
 import { ExitError, exitCodes, RemoteError } from '../exit-error.ts';
 import type { LocalAgent } from '../local-agent.ts';
-import { serviceHint } from '../reads/known-names.ts';
+import { readClientName, serviceHint } from '../reads/known-names.ts';
 import { followAlias } from '../reads/routing-read.ts';
-import { serviceNameOf, usageError } from '../service-arguments.ts';
+import { clientNameOf, oneNameOf, usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { withResolver } from '../sites/command-resolver.ts';
 import { defineVerb, flag, type Invocation, textFlag } from '../verb.ts';
@@ -32,26 +31,26 @@ export const serviceResolve = defineVerb({
     datacenter: textFlag('', 'NAME', 'the available instances of this datacenter, whatever zones and failover say'),
   },
   async run({ afterDashes, args, given, values, session }) {
-    const datacenter = values.datacenter.toLowerCase() || undefined;
-    if (values.watch) {
-      const command = afterDashes ?? [];
-      if (afterDashes?.length === 0) throw usageError('no command after --');
-      if (afterDashes === undefined && args.length > 1) throw usageError('write -- before the command');
-      const service = serviceNameOf(args.slice(0, args.length - command.length), 'service resolve');
-      const name = nameOfQuery({ service, ...values });
-      return watchResolved(session, { name, datacenter, command, agent: agentFor(session, given) });
+    const flags = { datacenter: values.datacenter.toLowerCase(), portName: values.port, tag: values.tag };
+    const command = (values.watch && afterDashes) || [];
+    if (values.watch && afterDashes?.length === 0) throw usageError('no command after --');
+    if (args.length - command.length > 1 && values.watch !== (afterDashes !== undefined)) {
+      throw usageError(values.watch ? 'write -- before the command' : 'a command after -- needs --watch');
     }
-    if (afterDashes !== undefined && args.length > 1) throw usageError('a command after -- needs --watch');
-    const service = await followAlias(session, serviceNameOf(args, 'service resolve'));
-    const selector = atPortNamed(byTag(values.tag), values.port);
-    const resolution = await resolve(session, { service, datacenter, selector });
+    const text = oneNameOf(args.slice(0, args.length - command.length), 'service resolve');
+    const name = values.watch ? clientNameOf(text, flags) : await readClientName(session, text, flags);
+    if (name.isQuery)
+      throw usageError(`"${text}" is a prepared query, which only DNS, the proxy and /v1/query execute`);
+    if (values.watch) return watchResolved(session, { name, command, agent: agentFor(session, given) });
+    const [service, { datacenter, id, portName, tag }] = [await followAlias(session, name.service), name];
+    const resolution = await resolve(session, { service, datacenter, selector: selectorOf(name) });
     if (resolution.kind === 'unavailable') {
       const Failure = resolution.obstacle.datacenter === undefined ? ExitError : RemoteError;
       throw new Failure(exitCodes.error, whyUnknown(resolution, service, datacenter));
     }
     const { tier } = resolution;
     if (resolution.kind === 'absent') {
-      const wanted = [values.tag && `tag "${values.tag}"`, values.port && `a port named "${values.port}"`].filter(
+      const wanted = [id && `id "${id}"`, tag && `tag "${tag}"`, portName && `a port named "${portName}"`].filter(
         Boolean,
       );
       const having = wanted.length === 0 ? '' : ` with ${wanted.join(' and ')}`;

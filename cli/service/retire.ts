@@ -13,7 +13,7 @@ import { similarServices } from '../reads/known-names.ts';
 import { readServiceNames } from '../reads/registry-read.ts';
 import { readUsage } from '../reads/usage-read.ts';
 import { readVacancies } from '../reads/vacancy-read.ts';
-import { usageError } from '../service-arguments.ts';
+import { usageError, withServiceName } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag } from '../verb.ts';
 
@@ -24,7 +24,7 @@ export const serviceRetire = defineVerb({
   details: 'It removes no instance, and may be run before the last one stops. A new instance ends the retirement.',
   options: { undo: flag('takes the retirement back') },
   async run({ args, session, values }) {
-    const [service, ...more] = args;
+    const [service, ...more] = withServiceName(args);
     if (!service || more.length > 0) throw usageError('service retire needs the name of one service');
     const label = labelOfService(service);
     const entries = await readJournalIfPossible(session, session.clock.wallMs() - goneForMs);

@@ -5,14 +5,17 @@ import { printableLine } from '../../common/printable-text.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { type Instance, isServing } from '../../registry/records/instances/instance.ts';
+import { portViews } from '../../registry/records/instances/port-views.ts';
 import { problemOf, verdictOf } from '../../registry/records/instances/verdict.ts';
+import { dnsLabel, instanceLabel } from '../../registry/records/names/dns-label.ts';
+import type { ServiceName } from '../../registry/records/names/service-name.ts';
 import { unaliased } from '../../registry/records/routing/service-alias.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { readShutOutHosts, type ShutOutHosts, shutOutText } from '../reads/admission-read.ts';
 import { readAllLayouts } from '../reads/all-layouts.ts';
-import { serviceHint } from '../reads/known-names.ts';
+import { readClientName, serviceHint } from '../reads/known-names.ts';
 import { readAliases } from '../reads/routing-read.ts';
-import { usageError } from '../service-arguments.ts';
+import { usageError, wrongUsage } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, durationFlag, textFlag } from '../verb.ts';
 import { placeOf } from './place.ts';
@@ -32,14 +35,14 @@ export const serviceWait = defineVerb({
     tag: textFlag('', 'TAG', 'only instances with this tag'),
     timeout: durationFlag('1m', 'how long to wait', { minMs: 0, maxMs: 86_400_000 }),
   },
-  async run({ args, values: { count, tag, timeout }, session }) {
-    const [service, id, ...more] = args;
-    if (!service || id === '' || more.length > 0) {
+  async run({ args, values: { count, timeout, ...flags }, session }) {
+    const [text, given, ...more] = args;
+    if (!text || given === '' || more.length > 0) {
       throw usageError('service wait needs the name of a service, and optionally the id of an instance');
     }
-    const isWanted = (instance: Instance): boolean =>
-      (id === undefined || id === instance.id || id === instance.slot) && (tag === '' || instance.tags.includes(tag));
-    const { answered, instances, shutOut } = await awaited(session, { service, isWanted, count, timeoutMs: timeout });
+    const readName = (): Promise<ServiceName> => readClientName(session, text, { id: given ?? '', tag: flags.tag });
+    const { answered, instances, name, shutOut } = await awaited(session, { readName, count, timeoutMs: timeout });
+    const { id, service, tag = '' } = name;
     if (answered.length >= count) {
       const lines = answered.map(
         (each) => `${printableLine(`${session.words('answered')} ${service}/${each.id} at ${placeOf(each)}`)}\n`,
@@ -70,13 +73,14 @@ export const serviceWait = defineVerb({
 });
 
 interface Wish {
-  readonly service: string;
-  readonly isWanted: (instance: Instance) => boolean;
+  /** A service with dots in its name may be registered meanwhile. */
+  readonly readName: () => Promise<ServiceName>;
   readonly count: number;
   readonly timeoutMs: number;
 }
 
 interface Found {
+  readonly name: ServiceName;
   readonly instances: readonly Instance[];
   /** Those that serve, and admit all their callers. A held one is only presumed to serve, and may be an old one. */
   readonly answered: readonly Instance[];
@@ -84,24 +88,35 @@ interface Found {
 }
 
 /** The wanted instances, as soon as enough of them are answered, or when the time is up. */
-async function awaited(session: Session, { service: name, isWanted, count, timeoutMs }: Wish): Promise<Found> {
+async function awaited(session: Session, { readName, count, timeoutMs }: Wish): Promise<Found> {
   const { clock } = session;
   const endMs = clock.monotonicMs() + timeoutMs;
   for (let pause: number = pauseMs.min; ; pause = Math.min(2 * pause, pauseMs.max)) {
     try {
-      const service = unaliased(await readAliases(session), name);
+      const name = await readName();
+      if (name.datacenter || name.isQuery) throw usageError('service wait takes no datacenter and no prepared query');
+      const service = unaliased(await readAliases(session), name.service);
       const instances = (await readAllLayouts(session, service)).instances
         .map(({ instance }) => instance)
-        .filter(isWanted);
+        .filter((instance) => isNamed(instance, name));
       const isGuarded = instances.some((instance) => instance.isGuarded);
       const shutOut: ShutOutHosts = isGuarded ? await readShutOutHosts(session, service) : () => [];
       const answered = instances.filter((it) => isServing(it) && !it.hold && shutOut(it).length === 0);
-      if (answered.length >= count || clock.monotonicMs() >= endMs) return { instances, answered, shutOut };
+      if (answered.length >= count || clock.monotonicMs() >= endMs) return { name, instances, answered, shutOut };
     } catch (error) {
+      if (error instanceof ExitError && error.exitCode === wrongUsage && !error.cause) throw error;
       // The cluster may be restarting or electing a leader, which a deploy must survive.
       if (isLasting((error as Error).cause as Error | undefined) || clock.monotonicMs() >= endMs) throw error;
     }
     const leftMs = Math.max(0, endMs - clock.monotonicMs());
     await sleep(clock, Math.min(pause, leftMs));
   }
+}
+
+function isNamed(instance: Instance, { id, portName, tag }: ServiceName): boolean {
+  return (
+    (id === undefined || [instance.id, instance.slot, instanceLabel(instance)].includes(id)) &&
+    (tag === undefined || instance.tags.some((each) => dnsLabel(each) === dnsLabel(tag))) &&
+    (portName === undefined || portViews(instance).has(dnsLabel(portName)))
+  );
 }

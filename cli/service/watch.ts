@@ -9,7 +9,7 @@ import { selectEntries } from '../../registry/journal/journal-queries.ts';
 import { decisionMs, isUndecided, PendingEntries } from '../../registry/journal/pending-entries.ts';
 import { changeWords, isReported, type JournalEntry, subjectOf } from '../../registry/records/journal/journal-entry.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
-import { usageError } from '../service-arguments.ts';
+import { usageError, withServiceName } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { type CommandEnvironment, runWithin } from '../terminal/child-command.ts';
 import { defineVerb, durationFlag, textFlag } from '../verb.ts';
@@ -30,7 +30,7 @@ export const serviceWatch = defineVerb({
   },
   async run({ args, afterDashes, values, session }) {
     const command = afterDashes ?? [];
-    const [service, ...more] = args.slice(0, args.length - command.length);
+    const [service, ...more] = withServiceName(args.slice(0, args.length - command.length));
     if (more.length > 0) throw usageError('service watch needs at most one argument, the name of the service');
     if (afterDashes !== undefined && command.length === 0) throw usageError('no command after --');
     const words = wordsOf(values.on);

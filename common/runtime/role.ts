@@ -20,6 +20,8 @@ export interface DnsNeighbor {
 export interface RoleEnvironment extends TaskEnvironment {
   /** For the dashboard. The result is undefined while no responder of this process listens. */
   readonly dns?: () => DnsNeighbor | undefined;
+  /** Those of the DNS names of services, for a role that has no setting of its own. */
+  readonly domains?: readonly string[];
   /** How a user calls this program, for the commands on the dashboard; `rollcall` if absent. */
   readonly command?: string;
   /** The lines of `log`, and of the other roles of this process. */

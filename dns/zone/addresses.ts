@@ -4,8 +4,9 @@
 
 import { addressOctets } from '../../common/host/address-octets.ts';
 import { emptySelection, type Selection } from '../../registry/catalog/selection.ts';
+import { nameInDomain } from '../../registry/records/names/service-name.ts';
 import { noSplit } from '../../registry/records/routing/split.ts';
-import { byId, byTagName, wholeService } from '../../registry/resolve/selector.ts';
+import { selectorOf } from '../../registry/resolve/name-selector.ts';
 import { sharesOf } from '../../registry/resolve/shares.ts';
 import { labelsAbove, nameFromText } from '../wire/name.ts';
 import { withoutDatacenter } from './consul-names.ts';
@@ -42,16 +43,13 @@ export function octetsOf(sources: Sources, address: string, steps = 0): readonly
  */
 function ownAddresses({ bootstrap, registry }: Sources, labels: readonly string[]): readonly string[] {
   const [first = ''] = labels;
-  const [kind, service] = labels.toReversed();
-  if (service !== undefined && (kind === 'service' || (kind === 'instance' && labels.length === 3))) {
-    const above = labels.slice(0, -2).join('.');
-    const selector = kind === 'instance' ? byId(above) : above === '' ? wholeService : byTagName(above);
-    return mainAddresses(registry.selectHere(service, selector));
-  }
-  if (service !== undefined && kind === 'query') {
+  const kind = labels.at(-1)!;
+  const name = ['service', 'instance', 'query'].includes(kind) ? nameInDomain(labels) : undefined;
+  if (name?.isQuery) {
     registry.hasQueryAddress = true;
-    return mainAddresses(registry.execute(labels.slice(0, -1).join('.'))?.selection ?? emptySelection);
+    return mainAddresses(registry.execute(name.service)?.selection ?? emptySelection);
   }
+  if (name) return mainAddresses(registry.selectHere(name.service, selectorOf(name)));
   const isMember = labels.length === 2 && (kind === 'peer' || kind === 'client');
   const address = isMember ? bootstrap.address(kind, first) : undefined;
   const nodeName = labels.slice(0, -1).join('.');

@@ -3,9 +3,10 @@
 
 import type { HostRegistry } from '../../registry/host-registry.ts';
 import { executionOf } from '../../registry/queries/execution.ts';
-import { dnsLabel, labelOfService } from '../../registry/records/names/dns-label.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { isTemplate } from '../../registry/records/routing/prepared-query.ts';
-import { atPortNamed, byId, byTag, type Selector } from '../../registry/resolve/selector.ts';
+import { selectorOf } from '../../registry/resolve/name-selector.ts';
+import type { Selector } from '../../registry/resolve/selector.ts';
 import type { VirtualName } from './virtual-name.ts';
 
 /** `matched`: only a template makes it exist. `unread`: the host cannot tell yet. */
@@ -13,7 +14,7 @@ export type Standing = 'departed' | 'matched' | 'exists' | 'unread';
 
 export function standingOf({ home, resolver }: Pick<HostRegistry, 'home' | 'resolver'>, name: VirtualName): Standing {
   const { catalog } = home;
-  const { datacenter = resolver.home.datacenter, id, portName, service, tag } = name;
+  const { datacenter = resolver.home.datacenter, id, service } = name;
   if (home.obstacleTo('routing') !== undefined) return 'unread';
   if (datacenter !== resolver.home.datacenter) return resolver.isOther(datacenter) ? 'exists' : 'departed';
   const ofInstances = (label: string, selector: Selector, failsOver: boolean, found: Standing): Standing => {
@@ -24,13 +25,10 @@ export function standingOf({ home, resolver }: Pick<HostRegistry, 'home' | 'reso
     return mayExist === undefined ? 'unread' : mayExist ? found : 'departed';
   };
   if (!name.isQuery) {
-    const [label, selector] = [
-      labelOfService(resolver.serviceOf(service)),
-      id === undefined ? byTag(tag) : byId(dnsLabel(id)),
-    ];
+    const label = labelOfService(resolver.serviceOf(service));
     const failsOver =
       (name.datacenter ?? id) === undefined && Boolean(catalog.routing.policyOf(label)?.failover?.length);
-    return ofInstances(label, atPortNamed(selector, portName), failsOver, 'exists');
+    return ofInstances(label, selectorOf(name), failsOver, 'exists');
   }
   const execution = executionOf(resolver, { catalog, datacenter, name: service });
   if (execution === undefined) return 'departed';

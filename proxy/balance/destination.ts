@@ -1,21 +1,19 @@
 // Where a route or a request leads, as a question to the resolver, and why there may be no instance
 // for it. Pure.
 
-import type { VirtualName } from '../../network/virtual/virtual-name.ts';
 import type { Versioned } from '../../registry/catalog/selection.ts';
 import type { Obstacle } from '../../registry/catalog/source.ts';
 import { executionOf } from '../../registry/queries/execution.ts';
 import { dnsLabel } from '../../registry/records/names/dns-label.ts';
-import { atPortNumber } from '../../registry/resolve/port-number.ts';
+import type { ServiceName } from '../../registry/records/names/service-name.ts';
+import { selectorOf } from '../../registry/resolve/name-selector.ts';
 import type { Known, Query, Resolution, Unavailable } from '../../registry/resolve/resolution.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';
-import { atPortNamed, byId, byTag, narrowed, type Selector } from '../../registry/resolve/selector.ts';
+import { narrowed, type Selector } from '../../registry/resolve/selector.ts';
 
-export interface Destination extends VirtualName {
+export interface Destination extends ServiceName {
   /** The service that a route says its clients are. */
   readonly caller?: string | undefined;
-  /** The number that the client has dialed. `portName` then applies only to the instances that lack it. */
-  readonly portNumber?: number | undefined;
 }
 
 /** Why there is no instance for a client. */
@@ -66,14 +64,10 @@ export function locate(resolver: Resolver, destination: Destination, mayWait: bo
 /** A prepared query gets a tag only from a header, and a port from the number that was dialed. */
 function within(selector: Selector, destination: Destination): Selector {
   const { tag } = destination;
-  if (tag === undefined) return atPortOf(destination, selector);
+  if (tag === undefined) return selectorOf(destination, selector);
   const label = dnsLabel(tag);
   const tagged = narrowed(selector, `tag ${label}`, ({ tags }) => tags.some((each) => dnsLabel(each) === label));
-  return atPortOf(destination, { ...tagged, follows: undefined });
-}
-
-function atPortOf({ portName, portNumber }: Destination, selector: Selector): Selector {
-  return portNumber === undefined ? atPortNamed(selector, portName) : atPortNumber(selector, portNumber, portName);
+  return selectorOf(destination, { ...tagged, follows: undefined });
 }
 
 function locateService(resolver: Resolver, destination: Destination, mayWait: boolean): Located {
@@ -99,9 +93,8 @@ function versionsOf({ status, version }: Resolver, dependsOn: Versioned): number
 }
 
 function translate(destination: Destination): Translation {
-  const { datacenter, id, service, tag } = destination;
-  const selector = id === undefined ? byTag(tag) : byId(dnsLabel(id));
-  const translation = { query: { service, datacenter, selector: atPortOf(destination, selector) } };
+  const { datacenter, service } = destination;
+  const translation = { query: { service, datacenter, selector: selectorOf(destination) } };
   translations.set(destination, translation);
   return translation;
 }

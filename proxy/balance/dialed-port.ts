@@ -1,6 +1,6 @@
 // Which port of a service a client of a virtual address means by the number that it has dialed. The
 // number of a named port means that port, and every other number the default one. That matters only at
-// instances that lack the number (registry/resolve/port-number.ts). Pure.
+// instances that lack the number (registry/resolve/name-selector.ts). Pure.
 
 import type { InstanceEntry, Selection } from '../../registry/catalog/selection.ts';
 import type { Known, Unavailable } from '../../registry/resolve/resolution.ts';

@@ -2,16 +2,20 @@
 // has listed. Everything else is refused, so that the port is no open proxy.
 
 import { isIP } from 'node:net';
+import { cached } from '../../common/runtime/cached.ts';
+import { labelsBefore, parseServiceName, type ServiceName } from '../../registry/records/names/service-name.ts';
 import type { Target } from '../attempts/work.ts';
 import type { Refusal } from './refusal.ts';
 import type { Authority } from './request-target.ts';
-import { ServiceNames } from './service-names.ts';
 
 export interface AccessRulesOptions {
   readonly domains: readonly string[];
   /** Names, or `*.example.com` for all names below it, or `*`. */
   readonly allowedHosts: readonly string[];
 }
+
+/** Clients repeat a few names. The cache starts again when it is full. */
+const cachedMax = 1_000;
 
 const domainName = /^[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*\.?$/;
 
@@ -29,18 +33,17 @@ export function rulesProblem({ domains, allowedHosts }: AccessRulesOptions): str
 
 export class AccessRules {
   readonly #domains: readonly string[];
-  readonly #names: ServiceNames;
+  readonly #names = new Map<string, ServiceName | false>();
   readonly #allowed: ReadonlySet<string>;
 
   constructor({ domains, allowedHosts }: AccessRulesOptions) {
     this.#domains = domains;
-    this.#names = new ServiceNames(domains);
     this.#allowed = new Set(allowedHosts.map((host) => host.toLowerCase()));
   }
 
   target({ host, port }: Authority, defaultPort: number): Target | Refusal {
-    const destination = this.#names.destination(host);
-    if (destination !== undefined) return destination;
+    const name = this.#names.get(host) ?? this.#read(host);
+    if (name) return name;
     if (this.#allows(host.toLowerCase().replace(/\.$/, ''))) return { host, port: port ?? defaultPort };
     const names = this.#domains.map((domain) => `SERVICE.service.${domain}`).join(', ');
     return {
@@ -48,6 +51,13 @@ export class AccessRules {
       error: 'http_request_denied',
       message: `${host} is not the name of a service (${names}); --http-allow-host (of rollcall host: --proxy-http-allow-host) allows other hosts`,
     };
+  }
+
+  /** A short name may be that of another host. */
+  #read(host: string): ServiceName | false {
+    if (this.#names.size >= cachedMax) this.#names.clear();
+    const name = labelsBefore(host, this.#domains) && parseServiceName(host, this.#domains);
+    return cached(this.#names, host, () => typeof name === 'object' && name);
   }
 
   #allows(host: string): boolean {

@@ -2,6 +2,7 @@
 // have the same form. Pure.
 //
 //   5432=db                                  127.0.0.1:5432 leads to the service db
+//   5432=primary.db                          its instances with the tag primary
 //   0.0.0.0:443=web?tag=v2&idle-timeout=5m   every interface; instances with the tag v2
 //   9090=web?port=grpc                       the port of web that has the name grpc
 //   5433=db?dc=dc2                           the service db of the datacenter dc2
@@ -9,6 +10,7 @@
 import { formatHostPort, type HostPort, parseListenAddress } from '../../common/config/host-port.ts';
 import { nearestName } from '../../common/config/nearest.ts';
 import { labelProblem, quoted } from '../../registry/records/names/dns-label.ts';
+import { parseServiceName, usualDomains } from '../../registry/records/names/service-name.ts';
 import {
   durationFrom,
   type SettingField,
@@ -81,11 +83,18 @@ export function parseRoute(text: string): ParsedRoute {
   if (listen === undefined) {
     return { problem: `${quoted(address)} is not an address; expected PORT, ADDR:PORT or [ADDR]:PORT` };
   }
-  if (!/^[\w.-]+$/.test(service)) return { problem: `${quoted(service)} is not the name of a service` };
-  const route: Settings = { listen, service, tag: undefined, answerTimeoutMs: 0, settings: {} };
+  if (!/^[\w.-]+(:\d+)?$/.test(service)) return { problem: `${quoted(service)} is not the name of a service` };
+  const named = parseServiceName(service, usualDomains);
+  if (typeof named === 'string') return { problem: named };
+  const route: Settings = { listen, tag: undefined, ...named, answerTimeoutMs: 0, settings: {} };
   for (const [name, value] of new URLSearchParams(query)) {
     const setter = Object.hasOwn(setters, name) ? setters[name] : undefined;
     if (setter === undefined) return { problem: unknownSetting(name) };
+    if ({ tag: named.tag ?? named.id, port: named.portName, dc: named.datacenter }[name] !== undefined) {
+      return {
+        problem: `${name}=${value}: ${service} has that already; a dot in the name of a service is written as -`,
+      };
+    }
     const expected = setter(route, value);
     if (expected !== undefined) return { problem: `${name}=${value}: expected ${expected}` };
   }

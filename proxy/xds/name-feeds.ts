@@ -6,8 +6,9 @@ import { seenWith } from '../../access/acl/sight.ts';
 import { cached } from '../../common/runtime/cached.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { FairShare, type Holder } from '../../common/runtime/limits/fair-share.ts';
-import { ApiError, Status } from '../../common/wire/api/status.ts';
+import { resolveDirect } from '../../registry/direct/direct-list.ts';
 import { type DirectQuery, queryOfName } from '../../registry/direct/direct-name.ts';
+import { obstacleText } from '../../registry/resolve/resolution.ts';
 import { Snapshot, type SnapshotOptions } from './snapshot.ts';
 
 /** Each may cost the cluster a watch. */
@@ -22,34 +23,43 @@ export interface FeedReader {
   update(): void;
 }
 
+/** What the host knows of a name. With none of these, it has not read its own registry. */
+interface Answer {
+  readonly snapshot?: Snapshot;
+  /** It will know more in a moment. */
+  readonly isPending?: boolean;
+  /** Why it cannot answer this name, although it can answer others. */
+  readonly problem?: string;
+}
+
 export class NameFeed {
-  readonly query: DirectQuery;
+  /** A text if the name is refused. */
+  readonly query: DirectQuery | string;
   /** With the number of resources for which each reads it. */
   readonly readers = new Map<FeedReader, number>();
   readonly #name: string;
   readonly #options: FeedOptions;
   readonly #onChange: () => void;
   #subscription: { readonly service: string; readonly end: () => void } | undefined;
-  #snapshot: Snapshot | undefined;
-  #isStale = true;
+  #answer: Answer | undefined;
+  /** The last wait was in vain, so the next look does not wait. */
+  #mayWait = true;
 
   constructor(name: string, limits: Rules | undefined, options: FeedOptions & { onChange(feed: NameFeed): void }) {
-    const query = queryOfName(name);
-    this.query = limits === undefined ? query : { ...query, selector: seenWith(query.selector, limits) };
+    const query = queryOfName(name, options.domains);
+    this.query = limits && typeof query === 'object' ? { ...query, selector: seenWith(query.selector, limits) } : query;
     this.#name = name;
     this.#options = options;
     this.#onChange = () => options.onChange(this);
   }
 
-  /** Undefined while the answer cannot be known. Clients then keep their last one. */
-  get snapshot(): Snapshot | undefined {
-    if (this.#isStale) this.#snapshot = this.#look();
-    this.#isStale = false;
-    return this.#snapshot;
+  get answer(): Answer {
+    this.#answer ??= typeof this.query === 'string' ? { problem: this.query } : this.#look(this.query);
+    return this.#answer;
   }
 
   outdate(): void {
-    this.#isStale = true;
+    this.#answer = undefined;
     this.#onChange();
   }
 
@@ -57,21 +67,29 @@ export class NameFeed {
     this.#subscription?.end();
   }
 
-  #look(): Snapshot | undefined {
-    const { hosts, resolver } = this.#options;
+  #look(query: DirectQuery): Answer {
+    const { resolver } = this.#options;
     // An alias may lead elsewhere by now.
-    const service = resolver.serviceOf(this.query.service);
+    const service = resolver.serviceOf(query.service);
     if (this.#subscription?.service !== service) {
       this.#subscription?.end();
-      this.#subscription = { service, end: resolver.subscribe(this.query, () => this.outdate()) };
+      this.#subscription = { service, end: resolver.subscribe(query, () => this.outdate()) };
     }
-    const resolution = resolver.resolve(this.query);
-    if (resolution.kind === 'pending') void resolution.until.then(() => this.outdate());
-    if (resolution.kind === 'pending' || resolution.kind === 'unavailable') return undefined;
-    const { serving } = resolution.tier.selection;
-    const isUnresolved = serving.every((it) => it.family === 0 && !hosts.addresses(it.instance.address.toLowerCase()));
-    if (serving.length > 0 && isUnresolved) return undefined;
-    return new Snapshot(this.#name, { resolution, tag: this.query.tag }, this.#options);
+    const resolution = resolveDirect(this.#options, query, this.#mayWait);
+    this.#mayWait = true;
+    if (resolution.kind === 'pending') {
+      void resolution.until.then((wasInTime) => {
+        this.#mayWait = wasInTime;
+        this.outdate();
+      });
+      return { isPending: true };
+    }
+    if (resolution.kind !== 'unavailable')
+      return { snapshot: new Snapshot(this.#name, { query, resolution }, this.#options) };
+    const { obstacle } = resolution;
+    return obstacle.datacenter !== undefined || obstacle.cause === 'unresolved'
+      ? { problem: obstacleText(obstacle) }
+      : {};
   }
 }
 
@@ -86,13 +104,16 @@ export class NameFeeds {
     this.#options = options;
   }
 
-  /** Follows a name for a reader, until `close` is called. Throws an ApiError if there are too many names. */
-  open(name: string, reader: FeedReader, { holder, limits }: { holder: Holder; limits: Rules | undefined }): OpenFeed {
+  /** Follows a name for a reader, until `close` is called. Undefined if there are too many names. */
+  open(
+    name: string,
+    reader: FeedReader,
+    { holder, limits }: { holder: Holder; limits: Rules | undefined },
+  ): OpenFeed | undefined {
     const key = `${limits?.digest ?? ''} ${name}`;
+    if (!this.#feeds.has(key) && !this.limit.admits(holder)) return undefined;
     const shared = cached(this.#feeds, key, () => {
-      const release = this.limit.take(holder);
-      if (release === undefined)
-        throw new ApiError(Status.RESOURCE_EXHAUSTED, `this host follows ${namesMax} names already`);
+      const release = this.limit.take(holder)!;
       const feed = new NameFeed(name, limits, { ...this.#options, onChange: (it) => this.#tell(it) });
       const close = (leaving: FeedReader): void => {
         const left = feed.readers.get(leaving)! - 1;

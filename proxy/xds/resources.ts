@@ -2,10 +2,11 @@
 // a resource keeps the old one, so each must be valid for all libraries. DESIGN.md has the mapping. Pure.
 
 import { encode } from '../../common/wire/protobuf/codec.ts';
+import type { Target } from '../../registry/direct/direct-list.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
 import { reportedKey } from '../../registry/records/reports/proxy-reports.ts';
 import { balanceHeader, type TrafficSettings } from '../../registry/records/routing/traffic-settings.ts';
-import { type Allotment, weightOfShare } from '../../registry/resolve/allotments.ts';
+import { weightOfShare } from '../../registry/resolve/allotments.ts';
 import * as m from './generated/messages.ts';
 
 const envoyType = (name: string): string => `type.googleapis.com/envoy.${name}`;
@@ -26,19 +27,25 @@ const seconds = (count: number): m.Duration => ({ seconds: count, nanos: 0 });
 
 /**
  * gRPC counts every status as a failure, also NOT_FOUND. So a client avoids an instance only if all of its calls there
- * have failed, and it leaves most instances in use even then.
+ * have failed, and it leaves half of the instances in use even then. With a lower share, some libraries would eject none of two.
  */
 const outlierDetection: m.OutlierDetection = {
   interval: seconds(2),
   baseEjectionTime: seconds(10),
   maxEjectionTime: seconds(30),
-  maxEjectionPercent: { value: 33 },
+  maxEjectionPercent: { value: 50 },
   enforcingSuccessRate: { value: 0 },
   enforcingFailurePercentage: { value: 100 },
   failurePercentageThreshold: { value: 99 },
   failurePercentageMinimumHosts: { value: 2 },
   failurePercentageRequestVolume: { value: 5 },
 };
+
+/** For a name that the host cannot answer: it has no instance. */
+export function emptyResource(kind: ResourceKind, name: string): Buffer {
+  if (kind === 'endpoints') return endpointsOf(name, [], false);
+  return kind === 'listener' ? listenerOf(name, {}, []) : clusterOf(name, {}, false);
+}
 
 /** `tags`: those that the header of `--tag-header` may name. */
 export function listenerOf(
@@ -81,58 +88,39 @@ export function clusterOf(name: string, rules: TrafficSettings, detectsOutliers:
   });
 }
 
-export interface EndpointsOptions {
-  /** The IP addresses of an instance, each in one spelling. */
-  readonly addressesOf: (instance: Instance) => readonly string[];
-  /** Envoy goes by the weights of endpoints. gRPC goes by those of localities, and its ring hash would multiply both. */
-  readonly weighsEndpoints?: boolean;
-  /** Instances that get no calls, and that Envoy must go on counting. */
-  readonly draining?: readonly Instance[];
-}
-
-interface Place {
-  readonly instance: Instance;
-  readonly priority: number;
-  readonly addresses: string[];
-  /** 0 for an instance that is draining. */
-  share: number;
-}
-
-/** Each instance is a locality of its own, so its share is a weight, and load reports count it. */
-export function endpointsOf(name: string, allotments: readonly Allotment[], options: EndpointsOptions): Buffer {
-  const { addressesOf, draining = [], weighsEndpoints } = options;
-  const places = placesOf(
-    [...allotments, ...draining.map((instance) => ({ instance, priority: 0, share: 0 }))],
-    addressesOf,
-  );
+/**
+ * Each instance is a locality of its own, so its share is a weight, and load reports count it. A target without a share
+ * is draining. Envoy goes by the weights of endpoints. gRPC goes by those of localities, and its ring hash would multiply both.
+ */
+export function endpointsOf(name: string, all: readonly Target[], weighsEndpoints: boolean): Buffer {
+  const places = [...Map.groupBy(merged(all), ({ instance }) => instance)];
   // Merging may have left a gap.
-  const priorities = [...new Set(places.map(({ priority }) => priority))];
-  const endpoints = places.map(({ addresses, instance, priority, share }) => ({
-    locality: localityOf(instance),
-    priority: priorities.indexOf(priority),
-    loadBalancingWeight: { value: weightOfShare(share) },
-    lbEndpoints: addresses.map((address) => ({
-      endpoint: { address: { socketAddress: { address, portValue: instance.port } } },
-      healthStatus: share === 0 ? m.HealthStatus.DRAINING : m.HealthStatus.HEALTHY,
-      loadBalancingWeight: weighsEndpoints ? { value: weightOfShare(share / addresses.length) } : undefined,
-    })),
-  }));
+  const priorities = [...new Set(places.map(([, targets]) => targets[0]!.priority))];
+  const endpoints = places.map(([instance, targets]) => {
+    const at = (address: string): m.Address => ({ socketAddress: { address, portValue: instance.port } });
+    return {
+      locality: localityOf(instance),
+      priority: priorities.indexOf(targets[0]!.priority),
+      loadBalancingWeight: { value: weightOfShare(targets.reduce((sum, { share }) => sum + share, 0)) },
+      lbEndpoints: targets.map(({ address, alternate, share }) => ({
+        endpoint: { address: at(address), additionalAddresses: alternate ? [{ address: at(alternate) }] : [] },
+        healthStatus: share === 0 ? m.HealthStatus.DRAINING : m.HealthStatus.HEALTHY,
+        loadBalancingWeight: weighsEndpoints ? { value: weightOfShare(share) } : undefined,
+      })),
+    };
+  });
   return encode(m.ClusterLoadAssignment, { clusterName: name, endpoints });
 }
 
-/** Clients reject an address that occurs twice. The first instance that has it gets the shares of its equals too. */
-function placesOf(allotments: readonly Allotment[], addressesOf: EndpointsOptions['addressesOf']): Place[] {
-  const owners = new Map<string, Place>();
-  return allotments.flatMap(({ instance, priority, share }) => {
-    const place: Place = { instance, priority, addresses: [], share: 0 };
-    const addresses = addressesOf(instance);
-    for (const address of addresses) {
-      const owner = owners.get(`${address} ${instance.port}`) ?? place;
-      owners.set(`${address} ${instance.port}`, owner);
-      if (owner === place) place.addresses.push(address);
-      if (owner.priority === priority) owner.share += share / addresses.length;
-    }
-    return place.addresses.length === 0 ? [] : place;
+/** Clients reject an address that occurs twice. The first target that has it gets the shares of its equals too. */
+function merged(all: readonly Target[]): Target[] {
+  const byPlace = Map.groupBy(all, ({ address, instance }) => `${address} ${instance.port}`);
+  const taken = new Set(byPlace.keys());
+  return Array.from(byPlace.values(), (equals) => {
+    const first = equals[0]!;
+    const share = equals.reduce((sum, it) => sum + (it.priority === first.priority ? it.share : 0), 0);
+    const isFree = taken.size < taken.add(`${first.alternate} ${first.instance.port}`).size;
+    return { ...first, share, alternate: isFree ? first.alternate : undefined };
   });
 }
 

@@ -51,9 +51,9 @@ export class StreamRights {
   }
 
   /** Counts a use of the name, and has it reported if the token hides an instance. */
-  use({ query, snapshot }: NameFeed): void {
+  use({ answer: { snapshot }, query }: NameFeed): void {
     const { acls, registry } = this.#options;
-    if (snapshot === undefined) return;
+    if (snapshot === undefined || typeof query === 'string') return;
     const [access, { resolution }] = [this.#access(), snapshot];
     const { datacenter, whole } = resolution.tier;
     if (access.rules?.showsAll(datacenter) === false) reportHidden(whole, access, datacenter);

@@ -8,7 +8,7 @@ import type { DirectClient, LoadReports } from '../../registry/direct/direct-cli
 import type { DirectClients } from '../../registry/direct/direct-clients.ts';
 import type { Holding } from '../../registry/direct/holding.ts';
 import type { TrafficReporter } from '../../registry/usage/traffic-reporter.ts';
-import type { ClusterStats, DiscoveryRequest } from './generated/messages.ts';
+import type { ClusterStats, DiscoveryRequest, Node } from './generated/messages.ts';
 import { keyOfLocality } from './resources.ts';
 import { type Snapshot, subsetsMax } from './snapshot.ts';
 
@@ -22,8 +22,13 @@ export interface XdsClientOptions {
   readonly random: Random;
 }
 
+/** For operators: `billing (gRPC Go at 127.0.0.1:41234)`. */
+export function clientName(node: Node | undefined, peer: string): string {
+  const program = `${shortText(node?.userAgentName || 'unnamed')} at ${peer || 'a Unix socket'}`;
+  return node?.id ? `${shortText(node.id)} (${program})` : program;
+}
+
 export class XdsClient {
-  /** For operators: `billing (gRPC Go at 127.0.0.1:41234)`. */
   readonly name: string;
   readonly #options: XdsClientOptions;
   readonly #client: DirectClient;
@@ -32,22 +37,24 @@ export class XdsClient {
   readonly #isReturning: boolean;
   /** gRPC for Node.js leaves an instance out of its report unless a call there has begun or ended. */
   readonly #reportsOnlyChanges: boolean;
-
+  /** Envoy before 1.37 may leave an instance out unless a request has begun there. */
+  readonly #omitsOpenCalls: boolean;
   /** With outlier detection, gRPC for Java 1.86 never ends the calls that are open at an instance when that is removed. */
   readonly #detectsOutliers: boolean;
 
   /** `request` is its first. A client that reconnects has the last version that it has accepted, and so its id. */
   constructor({ node, versionInfo }: DiscoveryRequest, peer: string, options: XdsClientOptions) {
     const { directClients, random } = options;
-    const library = node?.userAgentName || 'unnamed';
-    const program = `${shortText(library)} at ${peer || 'a Unix socket'}`;
+    const library = node?.userAgentName ?? '';
     const id = /^([0-9a-f]{1,16})\.\d+$/.exec(versionInfo)?.[1] ?? random.bits64().toString(16);
     const isEnvoy = library === 'envoy';
-    this.name = node?.id ? `${shortText(node.id)} (${program})` : program;
+    this.name = clientName(node, peer);
     this.#options = options;
     this.#variant = isEnvoy ? 'envoy' : Number.parseInt(id.slice(-4), 16) % subsetsMax;
     this.#isReturning = versionInfo !== '';
     this.#reportsOnlyChanges = /\bNode\b/.test(library);
+    const { majorNumber = 0, minorNumber = 0 } = node?.userAgentBuildVersion?.version ?? {};
+    this.#omitsOpenCalls = isEnvoy && majorNumber < 2 && minorNumber < 37;
     this.#detectsOutliers = !/\bJava\b/i.test(library);
     this.#client = directClients.add({ id, name: this.name, lagMs: isEnvoy ? lagMs.envoy : lagMs.grpc });
   }
@@ -71,15 +78,15 @@ export class XdsClient {
 
   /** The endpoints that the client gets now. */
   offer(holding: Holding, snapshot: Snapshot): Buffer {
-    const { allotments, endpoints, instances } = snapshot.subsetFor(this.#variant);
+    const { targets, endpoints, instances } = snapshot.subsetFor(this.#variant);
     this.#options.directClients.offer(holding, snapshot.resolution.tier.label, instances);
     if (!this.isEnvoy || holding.former.size === 0) return endpoints;
     // Envoy counts the requests of an instance only while it is listed, but uses a draining one if no other is left.
-    if (allotments.length === 0) for (const former of holding.former.values()) former.isUnseen = true;
+    if (targets.length === 0) for (const former of holding.former.values()) former.isUnseen = true;
     const doubts = this.#client.doubts(this.#options.clock.monotonicMs());
     const counted = [...holding.former].filter(([key, it]) => !it.isUnseen && doubts.get(key)?.state !== 'unreported');
-    return snapshot.endpoints(
-      allotments,
+    return snapshot.withDraining(
+      targets,
       counted.map(([, { instance }]) => instance),
     );
   }
@@ -107,7 +114,7 @@ export class XdsClient {
 
   /** From now on, drains count on this stream of reports. */
   attach(reports: LoadReports): void {
-    reports.isPartial = this.#reportsOnlyChanges && this.#isReturning;
+    reports.isPartial = this.#omitsOpenCalls || (this.#reportsOnlyChanges && this.#isReturning);
     this.#client.reports.add(reports);
   }
 

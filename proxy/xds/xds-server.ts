@@ -11,10 +11,16 @@ import { type LoadReports, reportPeriodMs } from '../../registry/direct/direct-c
 import type { HostRegistry } from '../../registry/host-registry.ts';
 import type { HostAddresses } from '../../registry/resolve/host-addresses.ts';
 import { AdsStream } from './ads-stream.ts';
-import type { DiscoveryRequest, DiscoveryResponse, LoadStatsRequest, LoadStatsResponse } from './generated/messages.ts';
+import type {
+  DiscoveryRequest,
+  DiscoveryResponse,
+  LoadStatsRequest,
+  LoadStatsResponse,
+  Node,
+} from './generated/messages.ts';
 import { NameFeeds } from './name-feeds.ts';
 import { StreamRights, type StreamRightsOptions } from './stream-rights.ts';
-import { XdsClient } from './xds-client.ts';
+import { clientName, XdsClient } from './xds-client.ts';
 
 /** A client has one stream for discovery, and one for load reports. */
 export const streamsMax = 4_000;
@@ -22,13 +28,14 @@ export const streamsMax = 4_000;
 const subscriptionsMax = 50_000;
 const firstRequestMs = 10_000;
 const countUsesMs = 60_000;
-const complaintsMax = 5;
+const complaintsMax = 10;
 /** Complaints are in a record of the cluster, so clients must not decide how often that is written. */
 const complainMs = 1_000;
 
 export interface XdsServerOptions extends RoleEnvironment, StreamRightsOptions {
   readonly registry: HostRegistry;
   readonly hosts: HostAddresses;
+  readonly domains: readonly string[];
 }
 
 interface Connection {
@@ -56,9 +63,9 @@ export class XdsServer {
   #areComplaintsDue = false;
 
   constructor(options: XdsServerOptions) {
-    const { acls, clock, hosts, limitList, registry } = options;
+    const { acls, clock, domains, hosts, limitList, registry } = options;
     const { resolver } = registry;
-    const feeds = new NameFeeds({ clock, hosts, resolver });
+    const feeds = new NameFeeds({ clock, domains, hosts, resolver });
     const timer = clock.every(countUsesMs, () => this.#forEachStream((stream) => stream.countUses()));
     const reviewRights = (): void => this.#forEachStream((stream) => stream.reviewRights());
     let { version } = resolver;
@@ -139,17 +146,23 @@ export class XdsServer {
   }
 
   /** `open` is called with the first request, which must come soon. */
-  #accept<Request>(
+  #accept<Request extends { readonly node?: Node | undefined }>(
     call: Call,
     out: Outbound<unknown>,
     open: (first: Request, fail: (error: unknown) => void) => Receiver<Request>,
   ): Inbound<Request> {
     const [address = '', peer = ''] = callerPath(call);
+    let node: Node | undefined;
+    const refused = (error: Error): Error => {
+      // Each attempt may come from another port.
+      this.#options.registry.directClients.refuse(clientName(node, call.peer.replace(/:\d+$/, '')), error.message);
+      return error;
+    };
     const release = this.#streamLimit.take([address, peer]);
     if (release === undefined) {
       return failedStream(
         out,
-        new ApiError(Status.RESOURCE_EXHAUSTED, `this host has ${streamsMax} xDS streams already`),
+        refused(new ApiError(Status.RESOURCE_EXHAUSTED, `this host has ${streamsMax} xDS streams already`)),
       );
     }
     let receiver: Receiver<Request> | undefined;
@@ -161,7 +174,7 @@ export class XdsServer {
     };
     const fail = (error: unknown): void => {
       close();
-      out.fail(error as Error);
+      out.fail(refused(error as Error));
     };
     const deadline = this.#options.clock.after(firstRequestMs, () =>
       fail(new ApiError(Status.DEADLINE_EXCEEDED, 'the stream has sent no request')),
@@ -170,8 +183,13 @@ export class XdsServer {
       // The transport ends the stream with an error that is thrown here, and then calls `cancel`.
       message(request) {
         deadline.cancel();
-        receiver ??= open(request, fail);
-        receiver.receive(request);
+        node ??= request.node;
+        try {
+          receiver ??= open(request, fail);
+          receiver.receive(request);
+        } catch (error) {
+          throw refused(error as Error);
+        }
       },
       end() {
         close();

@@ -57,12 +57,12 @@ export interface Obstacle {
   /**
    * `unread`: the catalog lacks what is needed. `expired`: it is too old. `undecided`: the keeper may
    * be about to hold instances. `unregistered`: the agent of this process is about to register one.
-   * `unknown`: no datacenter has this name.
+   * `unknown`: no datacenter has this name. `unresolved`: all instances have host names whose lookups fail.
    */
-  readonly cause: 'unread' | 'expired' | 'undecided' | 'unregistered' | 'unknown';
+  readonly cause: 'unread' | 'expired' | 'undecided' | 'unregistered' | 'unknown' | 'unresolved';
   /** Undefined for our own. */
   readonly datacenter: string | undefined;
-  /** The error of the cluster, if there is one. */
+  /** The error of the cluster, if there is one, or a host name that is unresolved. */
   readonly problem?: string | undefined;
   /** Present if the obstacle may soon be gone. Resolves with true then, or with false in vain. */
   readonly wait?: (() => Promise<boolean>) | undefined;

@@ -20,8 +20,12 @@ const returnMs = { min: 20_000, max: 150_000 } as const;
 const sweepMs = 10_000;
 /** A client that keeps an old list for this long is reported to operators. */
 const lagMsMax = 25_000;
-/** For each instance and state in the record for drains, and among the problems. */
+/** A client that is refused again and again for this long is reported too. It is forgotten when it has missed three attempts. */
+const refusedMs = { min: 10_000, pause: 15_000, pauseMax: 600_000 } as const;
+const refusedMax = 100;
+/** For each instance and state in the record for drains. */
 const namesMax = 3;
+const problemsMax = 10;
 
 export interface DirectClientsOptions extends TaskEnvironment {
   readonly resolver: Resolver;
@@ -37,12 +41,22 @@ interface AbsentClient extends Omit<SavedClient, 'services'> {
   readonly services: Map<string, () => void>;
 }
 
+interface RefusedClient {
+  readonly firstMs: number;
+  readonly lastMs: number;
+  readonly endMs: number;
+  readonly reason: string;
+}
+
 export class DirectClients {
   readonly #options: DirectClientsOptions;
   readonly #clients = new Set<DirectClient>();
   /** By id. */
   readonly #absent = new Map<string, AbsentClient>();
+  /** By name. */
+  readonly #refused = new Map<string, RefusedClient>();
   readonly #timers: Timer[] = [];
+  #sweeps: Timer | undefined;
   #saved: SavedClients | undefined;
   #hasBegun = false;
   #isClosed = false;
@@ -86,6 +100,17 @@ export class DirectClients {
   /** The client has ended. After `close`, it only looks so. */
   remove(client: DirectClient): void {
     if (!this.#isClosed && this.#clients.delete(client)) this.#saved?.changed();
+  }
+
+  /** A request of this client has failed, so it keeps its old lists, or has none. */
+  refuse(name: string, reason: string): void {
+    const [{ clock }, earlier] = [this.#options, this.#refused.get(name)];
+    if (this.#isClosed || (earlier === undefined && this.#refused.size >= refusedMax)) return;
+    const lastMs = clock.monotonicMs();
+    const pauseMs = earlier ? Math.max(refusedMs.pause, 3 * (lastMs - earlier.lastMs)) : returnMs.max;
+    const endMs = lastMs + Math.min(refusedMs.pauseMax, pauseMs);
+    this.#refused.set(name, { firstMs: earlier?.firstMs ?? lastMs, lastMs, endMs, reason: reason.slice(0, 300) });
+    this.#sweeps ??= clock.every(sweepMs, () => this.#sweep());
   }
 
   /** The client asks for a name of this service. With `hasList`, it may have an older list with any of its instances. */
@@ -141,7 +166,7 @@ export class DirectClients {
   /** `left` resolves with the key of the record that stays in the cluster. */
   async close(left: Promise<string | undefined>): Promise<void> {
     this.#isClosed = true;
-    for (const timer of this.#timers) timer.cancel();
+    for (const timer of [...this.#timers, this.#sweeps]) timer?.cancel();
     // The streams of the clients end while the process stops.
     const clients = this.#list();
     const readerKey = await left;
@@ -151,7 +176,7 @@ export class DirectClients {
   #begin(): void {
     if (this.#hasBegun) return;
     this.#hasBegun = true;
-    this.#timers.push(this.#options.clock.every(sweepMs, () => this.#sweep()));
+    this.#sweeps ??= this.#options.clock.every(sweepMs, () => this.#sweep());
     this.#options.onFirst();
   }
 
@@ -164,7 +189,11 @@ export class DirectClients {
         .filter((holding) => !isSilent && holding.lagMs(nowMs) >= lagMsMax)
         .map(({ service }) => `${clientProblemStart}${facts.name} has not accepted the last changes of ${service}`),
     );
-    this.#options.onProblems(problems.slice(0, namesMax));
+    for (const [name, { endMs, firstMs, lastMs, reason }] of this.#refused) {
+      if (nowMs > endMs) this.#refused.delete(name);
+      else if (lastMs - firstMs >= refusedMs.min) problems.push(`${clientProblemStart}${name} is refused: ${reason}`);
+    }
+    this.#options.onProblems(problems.slice(0, problemsMax));
   }
 
   #strike(id: string, service: string): void {

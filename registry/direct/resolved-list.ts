@@ -1,11 +1,13 @@
 // The instances of a name with their shares, as the agent's API and `service resolve --watch` give them to programs. Pure.
 
 import { hash } from 'node:crypto';
+import { isIP } from 'node:net';
 import * as v from 'valibot';
 import { formatHostPort } from '../../common/config/host-port.ts';
 import type * as field from '../../common/records/fields.ts';
 import { shownNodeOf } from '../records/nodes/node.ts';
-import { type Allotment, weightOfShare } from '../resolve/allotments.ts';
+import { weightOfShare } from '../resolve/allotments.ts';
+import type { Target } from './direct-list.ts';
 
 export const resolvePath = '/v1/rollcall/resolve';
 
@@ -35,13 +37,14 @@ export const resolvedList = v.looseObject({
 export type ResolvedList = field.Value<typeof resolvedList>;
 
 /** `home`: the name of our datacenter. */
-export function resolvedListOf(service: string, allotments: readonly Allotment[], home: string): ResolvedList {
-  const all = allotments.map(({ instance, priority, share }) => {
-    const { address, datacenter = home, id, meta, port, tags } = instance;
+export function resolvedListOf(service: string, targets: readonly Target[], home: string): ResolvedList {
+  const all = targets.map(({ address, instance, priority, share }) => {
+    const { datacenter = home, id, meta, port, tags } = instance;
     const place = {
       node: shownNodeOf(instance),
       datacenter,
       address,
+      ...(isIP(instance.address) === 0 && { hostName: instance.address }),
       port,
       hostPort: formatHostPort({ host: address, port }),
     };

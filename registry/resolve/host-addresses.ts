@@ -9,7 +9,7 @@ import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { FairShare, type Holder } from '../../common/runtime/limits/fair-share.ts';
 import type { LimitList } from '../../common/runtime/limits/limit-list.ts';
-import { type Changes, toldTo } from '../../common/runtime/wait.ts';
+import { type Changes, toldTo, waitUntil } from '../../common/runtime/wait.ts';
 import type { HostNameSet } from '../catalog/host-names.ts';
 import type { Versioned } from '../catalog/selection.ts';
 
@@ -32,6 +32,9 @@ const refreshMs = 5_000;
 const tickMs = 500;
 const refreshesPerTickMax = 10;
 
+/** For so long, a list waits for the addresses of a new name, instead of lacking them. */
+const firstLookupMs = 1_000;
+
 /** Further addresses of a host are ignored. */
 const addressesPerHostMax = 16;
 
@@ -42,6 +45,7 @@ interface Found {
 }
 
 interface Host {
+  readonly addedMs: number;
   /** Undefined until the first lookup has succeeded. */
   found: Found | undefined;
   /** When the latest lookup started; undefined if there was none. */
@@ -103,6 +107,15 @@ export class HostAddresses implements Versioned {
     return this.#hosts.get(host)?.found?.octets;
   }
 
+  /** For a host without addresses. Undefined unless it is new; otherwise it resolves when it has some, or is no longer new. */
+  firstLookup(host: string): Promise<boolean> | undefined {
+    const { clock } = this.#options;
+    const timeoutMs =
+      (this.#hosts.get(host)?.addedMs ?? Number.NEGATIVE_INFINITY) + firstLookupMs - clock.monotonicMs();
+    const isMet = (): boolean => this.addresses(host) !== undefined;
+    return timeoutMs > 0 ? waitUntil(clock, { changes: this.onChange, isMet, timeoutMs }) : undefined;
+  }
+
   /** Resolves these host names from now on, and no others. Cheap if the names are unchanged. */
   follow(names: HostNameSet): void {
     if (names.version === this.#followed) return;
@@ -119,7 +132,8 @@ export class HostAddresses implements Versioned {
         this.#warnFull(names.size);
         continue;
       }
-      this.#hosts.set(name, { found: undefined, askedAtMs: undefined, isAsking: false, problem: '' });
+      const addedMs = this.#options.clock.monotonicMs();
+      this.#hosts.set(name, { addedMs, found: undefined, askedAtMs: undefined, isAsking: false, problem: '' });
       this.#new.add(name);
     }
     if (this.#hosts.size > 0) this.#timer ??= this.#options.clock.every(tickMs, () => this.#tick());

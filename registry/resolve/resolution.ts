@@ -95,6 +95,7 @@ export async function settled<T extends { readonly kind: string }>(
 export function obstacleText({ cause, datacenter, problem }: Obstacle): string {
   const why = problem === undefined ? '' : `: ${problem}`;
   if (cause === 'unknown') return `there is no datacenter ${datacenter}`;
+  if (cause === 'unresolved') return `the host name ${problem} cannot be looked up`;
   if (cause === 'unregistered') return `this host has not registered its own services yet${why}`;
   if (cause === 'undecided') {
     const keeper = datacenter === undefined ? 'the keeper' : `the keeper of ${datacenter}`;

@@ -437,6 +437,7 @@ export interface Node {
   id: string;
   metadata: Struct | undefined;
   userAgentName: string;
+  userAgentBuildVersion: BuildVersion | undefined;
 }
 
 export const Node: MessageType<Node> = {
@@ -445,12 +446,14 @@ export const Node: MessageType<Node> = {
     { name: 'id', jsonName: 'id', key: 'id', kind: 'string', repeated: false, asNumber: false, oneof: undefined, enumNames: undefined, messageType: undefined },
     { name: 'metadata', jsonName: 'metadata', key: 'metadata', kind: 'message', repeated: false, asNumber: false, oneof: undefined, enumNames: undefined, messageType: () => Struct as MessageType<unknown> },
     { name: 'user_agent_name', jsonName: 'userAgentName', key: 'userAgentName', kind: 'string', repeated: false, asNumber: false, oneof: undefined, enumNames: undefined, messageType: undefined },
+    { name: 'user_agent_build_version', jsonName: 'userAgentBuildVersion', key: 'userAgentBuildVersion', kind: 'message', repeated: false, asNumber: false, oneof: undefined, enumNames: undefined, messageType: () => BuildVersion as MessageType<unknown> },
   ],
   create(init?: Partial<Node>): Node {
     return {
       id: init?.id ?? '',
       metadata: init?.metadata,
       userAgentName: init?.userAgentName ?? '',
+      userAgentBuildVersion: init?.userAgentBuildVersion,
     };
   },
   size(m: Node): number {
@@ -458,6 +461,7 @@ export const Node: MessageType<Node> = {
     if (m.id !== '') n += 1 + w.delimitedSize(Buffer.byteLength(m.id));
     if (m.metadata !== undefined) n += 1 + w.delimitedSize(Struct.size(m.metadata));
     if (m.userAgentName !== '') n += 1 + w.delimitedSize(Buffer.byteLength(m.userAgentName));
+    if (m.userAgentBuildVersion !== undefined) n += 1 + w.delimitedSize(BuildVersion.size(m.userAgentBuildVersion));
     return n;
   },
   write(m: Node, b: Buffer, offset: number): number {
@@ -475,6 +479,11 @@ export const Node: MessageType<Node> = {
       b[p++] = 50;
       p = w.writeString(b, p, m.userAgentName);
     }
+    if (m.userAgentBuildVersion !== undefined) {
+      b[p++] = 66;
+      p = w.writeVarint(b, p, BuildVersion.size(m.userAgentBuildVersion));
+      p = BuildVersion.write(m.userAgentBuildVersion, b, p);
+    }
     return p;
   },
   read(b: Buffer, start: number, end: number): Node {
@@ -483,6 +492,7 @@ export const Node: MessageType<Node> = {
     let f1: string = '';
     let f3: Struct | undefined = undefined;
     let f6: string = '';
+    let f8: BuildVersion | undefined = undefined;
     while (p < end) {
       const tag = w.readLength(b, p, end, 'xds.Node');
       p = w.position;
@@ -504,12 +514,134 @@ export const Node: MessageType<Node> = {
           p = w.position;
           break;
         }
+        case 66: {
+          const size = w.readDelimited(b, p, end, 'xds.Node.user_agent_build_version');
+          p = w.position;
+          f8 = BuildVersion.read(b, p, p + size);
+          p += size;
+          break;
+        }
         default:
           p = w.skip(b, p, end, tag, 'xds.Node');
       }
     }
     w.leave();
-    return { id: f1, metadata: f3, userAgentName: f6 };
+    return { id: f1, metadata: f3, userAgentName: f6, userAgentBuildVersion: f8 };
+  },
+};
+
+export interface BuildVersion {
+  version: SemanticVersion | undefined;
+}
+
+export const BuildVersion: MessageType<BuildVersion> = {
+  name: 'xds.BuildVersion',
+  fields: [
+    { name: 'version', jsonName: 'version', key: 'version', kind: 'message', repeated: false, asNumber: false, oneof: undefined, enumNames: undefined, messageType: () => SemanticVersion as MessageType<unknown> },
+  ],
+  create(init?: Partial<BuildVersion>): BuildVersion {
+    return {
+      version: init?.version,
+    };
+  },
+  size(m: BuildVersion): number {
+    let n = 0;
+    if (m.version !== undefined) n += 1 + w.delimitedSize(SemanticVersion.size(m.version));
+    return n;
+  },
+  write(m: BuildVersion, b: Buffer, offset: number): number {
+    let p = offset;
+    if (m.version !== undefined) {
+      b[p++] = 10;
+      p = w.writeVarint(b, p, SemanticVersion.size(m.version));
+      p = SemanticVersion.write(m.version, b, p);
+    }
+    return p;
+  },
+  read(b: Buffer, start: number, end: number): BuildVersion {
+    w.enter('xds.BuildVersion', start);
+    let p = start;
+    let f1: SemanticVersion | undefined = undefined;
+    while (p < end) {
+      const tag = w.readLength(b, p, end, 'xds.BuildVersion');
+      p = w.position;
+      switch (tag) {
+        case 10: {
+          const size = w.readDelimited(b, p, end, 'xds.BuildVersion.version');
+          p = w.position;
+          f1 = SemanticVersion.read(b, p, p + size);
+          p += size;
+          break;
+        }
+        default:
+          p = w.skip(b, p, end, tag, 'xds.BuildVersion');
+      }
+    }
+    w.leave();
+    return { version: f1 };
+  },
+};
+
+export interface SemanticVersion {
+  majorNumber: number;
+  minorNumber: number;
+}
+
+export const SemanticVersion: MessageType<SemanticVersion> = {
+  name: 'xds.SemanticVersion',
+  fields: [
+    { name: 'major_number', jsonName: 'majorNumber', key: 'majorNumber', kind: 'uint32', repeated: false, asNumber: false, oneof: undefined, enumNames: undefined, messageType: undefined },
+    { name: 'minor_number', jsonName: 'minorNumber', key: 'minorNumber', kind: 'uint32', repeated: false, asNumber: false, oneof: undefined, enumNames: undefined, messageType: undefined },
+  ],
+  create(init?: Partial<SemanticVersion>): SemanticVersion {
+    return {
+      majorNumber: init?.majorNumber ?? 0,
+      minorNumber: init?.minorNumber ?? 0,
+    };
+  },
+  size(m: SemanticVersion): number {
+    let n = 0;
+    if (m.majorNumber !== 0) n += 1 + w.varintSize(m.majorNumber);
+    if (m.minorNumber !== 0) n += 1 + w.varintSize(m.minorNumber);
+    return n;
+  },
+  write(m: SemanticVersion, b: Buffer, offset: number): number {
+    let p = offset;
+    if (m.majorNumber !== 0) {
+      b[p++] = 8;
+      p = w.writeVarint(b, p, m.majorNumber);
+    }
+    if (m.minorNumber !== 0) {
+      b[p++] = 16;
+      p = w.writeVarint(b, p, m.minorNumber);
+    }
+    return p;
+  },
+  read(b: Buffer, start: number, end: number): SemanticVersion {
+    w.enter('xds.SemanticVersion', start);
+    let p = start;
+    let f1: number = 0;
+    let f2: number = 0;
+    while (p < end) {
+      const tag = w.readLength(b, p, end, 'xds.SemanticVersion');
+      p = w.position;
+      switch (tag) {
+        case 8: {
+          f1 = w.readUint32(b, p, end, 'xds.SemanticVersion.major_number');
+          p = w.position;
+          break;
+        }
+        case 16: {
+          f2 = w.readUint32(b, p, end, 'xds.SemanticVersion.minor_number');
+          p = w.position;
+          break;
+        }
+        default:
+          p = w.skip(b, p, end, tag, 'xds.SemanticVersion');
+      }
+    }
+    w.leave();
+    return { majorNumber: f1, minorNumber: f2 };
   },
 };
 
@@ -2473,21 +2605,25 @@ export const LbEndpoint: MessageType<LbEndpoint> = {
 
 export interface Endpoint {
   address: Address | undefined;
+  additionalAddresses: AdditionalAddress[];
 }
 
 export const Endpoint: MessageType<Endpoint> = {
   name: 'xds.Endpoint',
   fields: [
     { name: 'address', jsonName: 'address', key: 'address', kind: 'message', repeated: false, asNumber: false, oneof: undefined, enumNames: undefined, messageType: () => Address as MessageType<unknown> },
+    { name: 'additional_addresses', jsonName: 'additionalAddresses', key: 'additionalAddresses', kind: 'message', repeated: true, asNumber: false, oneof: undefined, enumNames: undefined, messageType: () => AdditionalAddress as MessageType<unknown> },
   ],
   create(init?: Partial<Endpoint>): Endpoint {
     return {
       address: init?.address,
+      additionalAddresses: init?.additionalAddresses ?? [],
     };
   },
   size(m: Endpoint): number {
     let n = 0;
     if (m.address !== undefined) n += 1 + w.delimitedSize(Address.size(m.address));
+    for (const v of m.additionalAddresses) n += 1 + w.delimitedSize(AdditionalAddress.size(v));
     return n;
   },
   write(m: Endpoint, b: Buffer, offset: number): number {
@@ -2497,12 +2633,18 @@ export const Endpoint: MessageType<Endpoint> = {
       p = w.writeVarint(b, p, Address.size(m.address));
       p = Address.write(m.address, b, p);
     }
+    for (const v of m.additionalAddresses) {
+      b[p++] = 34;
+      p = w.writeVarint(b, p, AdditionalAddress.size(v));
+      p = AdditionalAddress.write(v, b, p);
+    }
     return p;
   },
   read(b: Buffer, start: number, end: number): Endpoint {
     w.enter('xds.Endpoint', start);
     let p = start;
     let f1: Address | undefined = undefined;
+    const f4: AdditionalAddress[] = [];
     while (p < end) {
       const tag = w.readLength(b, p, end, 'xds.Endpoint');
       p = w.position;
@@ -2514,8 +2656,67 @@ export const Endpoint: MessageType<Endpoint> = {
           p += size;
           break;
         }
+        case 34: {
+          const size = w.readDelimited(b, p, end, 'xds.Endpoint.additional_addresses');
+          p = w.position;
+          f4.push(AdditionalAddress.read(b, p, p + size));
+          p += size;
+          break;
+        }
         default:
           p = w.skip(b, p, end, tag, 'xds.Endpoint');
+      }
+    }
+    w.leave();
+    return { address: f1, additionalAddresses: f4 };
+  },
+};
+
+export interface AdditionalAddress {
+  address: Address | undefined;
+}
+
+export const AdditionalAddress: MessageType<AdditionalAddress> = {
+  name: 'xds.AdditionalAddress',
+  fields: [
+    { name: 'address', jsonName: 'address', key: 'address', kind: 'message', repeated: false, asNumber: false, oneof: undefined, enumNames: undefined, messageType: () => Address as MessageType<unknown> },
+  ],
+  create(init?: Partial<AdditionalAddress>): AdditionalAddress {
+    return {
+      address: init?.address,
+    };
+  },
+  size(m: AdditionalAddress): number {
+    let n = 0;
+    if (m.address !== undefined) n += 1 + w.delimitedSize(Address.size(m.address));
+    return n;
+  },
+  write(m: AdditionalAddress, b: Buffer, offset: number): number {
+    let p = offset;
+    if (m.address !== undefined) {
+      b[p++] = 10;
+      p = w.writeVarint(b, p, Address.size(m.address));
+      p = Address.write(m.address, b, p);
+    }
+    return p;
+  },
+  read(b: Buffer, start: number, end: number): AdditionalAddress {
+    w.enter('xds.AdditionalAddress', start);
+    let p = start;
+    let f1: Address | undefined = undefined;
+    while (p < end) {
+      const tag = w.readLength(b, p, end, 'xds.AdditionalAddress');
+      p = w.position;
+      switch (tag) {
+        case 10: {
+          const size = w.readDelimited(b, p, end, 'xds.AdditionalAddress.address');
+          p = w.position;
+          f1 = Address.read(b, p, p + size);
+          p += size;
+          break;
+        }
+        default:
+          p = w.skip(b, p, end, tag, 'xds.AdditionalAddress');
       }
     }
     w.leave();

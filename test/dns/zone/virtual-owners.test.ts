@@ -1,7 +1,7 @@
 import test from 'ava';
 import { accessOf } from '../../../access/acl/access.ts';
 import { Rights } from '../../../access/acl/rights.ts';
-import { ServiceNames } from '../../../proxy/http/service-names.ts';
+import { nameInDomain } from '../../../registry/records/names/service-name.ts';
 import { TableWorld } from '../../network/virtual/table-world.ts';
 import { buildQuery } from '../harness/build-query.ts';
 import { decodeMessage } from '../harness/decode-message.ts';
@@ -39,7 +39,6 @@ async function virtualZone() {
 
 test('each twin has one address whatever its health, and means the same on the HTTP port', async (t) => {
   const { ask, world } = await virtualZone();
-  const onHttpPort = new ServiceNames(['rollcall.internal']);
   for (const [name, meaning] of Object.entries({
     'web.virtual': { service: 'web' },
     'down.virtual': { service: 'down' },
@@ -52,11 +51,11 @@ test('each twin has one address whatever its health, and means the same on the H
     'query.virtual': { service: 'query' },
   })) {
     t.deepEqual(world.table.nameAt(String(await ask(name))), meaning, name);
-    t.deepEqual(onHttpPort.destination(`${name}.rollcall.internal`), meaning, name);
+    t.deepEqual(nameInDomain(name.split('.')), meaning, name);
   }
   t.is(await ask('V1.2.WEB.virtual'), await ask('v1-2.web.virtual'));
   t.deepEqual(world.table.nameAt(String(await ask('thanos.query.virtual'))), { service: 'query', tag: 'thanos' });
-  t.deepEqual(onHttpPort.destination('a.b.query.virtual.dc2.rollcall.internal'), {
+  t.deepEqual(nameInDomain('a.b.query.virtual.dc2'.split('.')), {
     service: 'a.b',
     isQuery: true,
     datacenter: 'dc2',
@@ -116,9 +115,8 @@ test('a responder without virtual addresses has no such names', (t) => {
 });
 
 test('on the HTTP port, the service of a datacenter called virtual keeps its names', (t) => {
-  const names = new ServiceNames(['d']);
-  t.deepEqual(names.destination('web.service.virtual.d'), { service: 'web', datacenter: 'virtual' });
-  t.like(names.destination('web.service.grpc.port.virtual.d'), {
+  t.deepEqual(nameInDomain('web.service.virtual'.split('.')), { service: 'web', datacenter: 'virtual' });
+  t.like(nameInDomain('web.service.grpc.port.virtual'.split('.')), {
     service: 'web',
     datacenter: 'virtual',
     portName: 'grpc',

@@ -1,6 +1,6 @@
 import test from 'ava';
-import { ServiceNames } from '../../../proxy/http/service-names.ts';
 import { parseRoute } from '../../../proxy/routes/route.ts';
+import { nameInDomain } from '../../../registry/records/names/service-name.ts';
 import { type Registered, Registry } from './registry.ts';
 
 const grpc = { service: 'web', portName: 'grpc' };
@@ -12,7 +12,6 @@ const withGrpc = (port: number): Registered => ({
 });
 
 test('host names and routes name a port', (t) => {
-  const names = new ServiceNames(['test']);
   for (const [name, expected] of Object.entries({
     'web.service.grpc.port': grpc,
     'v2.web.service.grpc.port.dc2': { ...grpc, tag: 'v2', datacenter: 'dc2' },
@@ -23,9 +22,11 @@ test('host names and routes name a port', (t) => {
     'web.service.port': { service: 'web', datacenter: 'port' },
     'service.grpc.port': undefined,
   })) {
-    t.deepEqual(names.destination(`${name}.test`), expected, name);
+    t.deepEqual(nameInDomain(name.split('.')), expected, name);
   }
   t.like(parseRoute('9090=web?port=grpc'), { route: grpc });
+  t.like(parseRoute('9090=v2.web.grpc.port'), { route: { ...grpc, tag: 'v2' } });
+  t.regex(JSON.stringify(parseRoute('9090=v2.web?tag=v3')), /tag=v3: v2.web has that already/);
   t.deepEqual(parseRoute('9090=web?port='), { problem: 'port=: expected the name of a port' });
 });
 

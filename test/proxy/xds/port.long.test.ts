@@ -3,13 +3,10 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { resourceTypes } from '../../../proxy/xds/resources.ts';
 import { holderRows, modeRow, policyRow, putRows } from '../../access/acl/records.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { ads, assignmentsOf, framed, rawClient, slotsOf } from './raw-client.ts';
 import { reaches, startXdsSite } from './xds-site.ts';
-
-const typeUrl = resourceTypes.endpoints;
 
 test('bad xDS requests are refused, and other streams of the same connection go on', async (t) => {
   const site = await startXdsSite(t);
@@ -27,18 +24,22 @@ test('bad xDS requests are refused, and other streams of the same connection go 
   t.regex(await endOf((it) => it.write(framed(Buffer.from([0x12, 0x7f, 1])))), /^13 /);
   t.regex(await endOf((it) => it.write(framed(Buffer.alloc(0), 2 ** 30))), /^8 .*larger than max/);
   t.is(await endOf((it) => it.send({ resourceNames: ['web'] })), '3 the request has no type_url');
-  t.regex(await endOf((it) => it.send({ typeUrl, resourceNames: ['x'.repeat(254)] })), /^3 a name has 1 to 253/);
-  t.regex(await endOf((it) => it.send({ typeUrl, resourceNames: names(1_001, 'n') })), /^8 .* 1000 names/);
+  const odd = rawClient(t, site.xdsPort);
+  t.deepEqual(slotsOf(await odd.subscribe(['x'.repeat(254), '', '*', 'web']).accept()), ['a']);
+  t.is((await odd.subscribe(names(1_001, 'g0')).accept()).resources.length, 1_000);
+  odd.close();
   t.regex(await endOf((it) => it.send({}), { ...ads, path: ads.path.replace('Stream', 'Delta') }), /^12 /);
   t.is((await fetch(`http://127.0.0.1:${site.xdsPort}/`)).status, 505);
 
   const greedy = rawClient(t, site.xdsPort, { id: 'greedy' });
   for (let at = 0; at < 4; at++) await greedy.subscribe(names(1_000, `g${at}`)).accept();
   await greedy.subscribe(names(999, 'g4')).accept();
-  t.regex(await greedy.subscribe(names(1_000, 'g5')).status(), /^8 this host follows 5000 names/);
+  t.true((await greedy.subscribe(['web', ...names(999, 'g5')]).accept()).resources.length < 1_000);
   t.deepEqual(slotsOf(await rawClient(t, site.xdsPort, { id: 'modest' }).subscribe(['new']).accept()), []);
   await eventually('doctor names the limit', async () =>
-    /xDS names.*node greedy/.test((await site.run('doctor')).stdout),
+    /^(?=.*xDS names[^\n]*node greedy).*greedy[^\n]* gets no answer for some names/s.test(
+      (await site.run('doctor')).stdout,
+    ),
   );
   await site.put('web', 'b', { port: 2 });
   t.deepEqual(slotsOf(await good.accept()), ['a', 'b']);
@@ -129,7 +130,9 @@ test('a host that cannot know sends nothing, and answers when its cluster is bac
   const client = rawClient(t, site.xdsPort);
   const streams = [client.subscribe(['web']), client.subscribe(['web'], { kind: 'listener' })];
   // This refusal shows that the requests before it have arrived.
-  await client.subscribe(['']).status();
+  const bad = client.open(ads);
+  bad.send({});
+  await bad.status();
   t.deepEqual(
     streams.flatMap(({ responses }) => responses),
     [],

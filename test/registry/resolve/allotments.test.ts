@@ -2,23 +2,31 @@ import test from 'ava';
 import { decode } from '../../../common/wire/protobuf/codec.ts';
 import { ClusterLoadAssignment } from '../../../proxy/xds/generated/messages.ts';
 import { endpointsOf } from '../../../proxy/xds/resources.ts';
-import { nameOfQuery, queryOfName } from '../../../registry/direct/direct-name.ts';
+import { directList, resolveDirect } from '../../../registry/direct/direct-list.ts';
+import { type DirectQuery, queryOfName } from '../../../registry/direct/direct-name.ts';
 import { type AllotmentOptions, allotmentsOf } from '../../../registry/resolve/allotments.ts';
 import type { Known } from '../../../registry/resolve/resolution.ts';
 import fc from '../../harness/fast-check.ts';
 import { countOf, Registry } from '../../proxy/routes/registry.ts';
 
 const allotted = (registry: Registry, name = 'web', options?: AllotmentOptions) =>
-  allotmentsOf(registry.resolver.resolve(queryOfName(name), false) as Known, options);
+  allotmentsOf(registry.resolver.resolve(queryOfName(name, []) as DirectQuery, false) as Known, options);
 const rowsOf = (registry: Registry, name?: string) =>
   allotted(registry, name)
     .map(({ instance, priority, share }) => `${priority} ${instance.id}:${instance.port} ${share.toFixed(2)}`)
     .sort();
 
+const sourcesOf = ({ hosts, resolver }: Registry) => ({
+  resolver,
+  hosts: { addresses: (host: string) => hosts.get(host), firstLookup: () => undefined },
+});
+const listed = (registry: Registry) =>
+  directList(sourcesOf(registry), registry.resolver.resolve({ service: 'web' }, false) as Known);
+
 const sites = fc.record({
   instances: fc.array(
     fc.record({
-      address: fc.constantFrom('10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4'),
+      address: fc.constantFrom('10.0.0.1', '10.0.0.2', '10.0.0.3', 'fd00::1', 'both.example'),
       port: fc.constantFrom(0, 80, 80, 81),
       weight: fc.integer({ min: 1, max: 5 }),
       priority: fc.constantFrom(0, 0, 3, 7),
@@ -32,6 +40,7 @@ const sites = fc.record({
 
 function registryOf({ instances, percents }: typeof sites extends fc.Arbitrary<infer Site> ? Site : never): Registry {
   const registry = new Registry();
+  registry.hosts.set('both.example', ['10.0.0.1', '10.0.0.4', 'fd00::1']);
   registry.set(Object.fromEntries(instances.map((fields, at) => [`web/i${at}`, fields])));
   registry.setRules({ web: { split: percents.map((percent, at) => ({ tag: ['blue', 'green'][at], percent })) } });
   return registry;
@@ -54,9 +63,13 @@ test('the list for direct clients has the shares with which the proxy chooses', 
 test('endpoints have each address once, priorities without gaps, and the whole weight at the best one', async (t) => {
   await fc.assert(
     fc.property(sites, (site) => {
-      const bytes = endpointsOf('web', allotted(registryOf(site)), { addressesOf: ({ address }) => [address] });
+      const bytes = endpointsOf('web', listed(registryOf(site)), false);
       const { endpoints } = decode(ClusterLoadAssignment, bytes);
-      const places = endpoints.flatMap(({ lbEndpoints }) => lbEndpoints.map((it) => JSON.stringify(it.endpoint)));
+      const places = endpoints
+        .flatMap(({ lbEndpoints }) =>
+          lbEndpoints.flatMap(({ endpoint }) => [endpoint, ...endpoint.additionalAddresses]),
+        )
+        .map((it) => JSON.stringify(it.address));
       const priorities = [...new Set(endpoints.map(({ priority }) => priority))];
       const weight = endpoints.reduce((sum, it) => sum + (it.priority === 0 ? it.loadBalancingWeight!.value : 0), 0);
       t.is(new Set(places).size, places.length);
@@ -114,9 +127,59 @@ test('a direct name may have a tag with dots, a named port, or the number of a p
   registry.set({ 'web/a': { ports, tags: ['v1.2'] }, 'web/b': {}, 'port/c': { tags: ['x'] }, 'a.b/d': {} });
 
   t.deepEqual(rowsOf(registry, 'v1.2.WEB'), ['0 a:80 1.00']);
-  t.deepEqual(rowsOf(registry, nameOfQuery({ service: 'web', tag: 'v1.2', port: 'admin' })), ['0 a:90 1.00']);
+  t.deepEqual(rowsOf(registry, 'v1-2.web.admin.port'), ['0 a:90 1.00']);
   t.deepEqual(rowsOf(registry, 'web:90'), ['0 a:90 0.50', '0 b:80 0.50']);
   t.deepEqual(rowsOf(registry, 'x.port'), ['0 c:80 1.00']);
-  t.deepEqual(rowsOf(registry, nameOfQuery({ service: 'a.b', tag: '', port: '' })), ['0 d:80 1.00']);
-  for (const name of ['.', ':80', 'web.', 'web:x', '..port', '\u0000']) t.notThrows(() => rowsOf(registry, name), name);
+  t.deepEqual(rowsOf(registry, 'a-b'), ['0 d:80 1.00']);
+});
+
+test('the addresses of a host name divide its share, and those of IPv6 are only alternates', (t) => {
+  const registry = new Registry();
+  registry.set({
+    'web/a': { address: 'Canary.example', tags: ['canary'] },
+    'web/b': {},
+    'web/c': { address: 'unknown.example' },
+  });
+  registry.hosts.set('canary.example', ['10.1.0.1', '10.1.0.2', 'fd00::1']);
+  registry.setRules({ web: { split: [{ tag: 'canary', percent: 10 }] } });
+
+  t.deepEqual(
+    listed(registry)
+      .map(({ address, alternate, share }) => [address, alternate, share])
+      .sort(),
+    [
+      ['10.0.0.2', undefined, 0.9],
+      ['10.1.0.1', 'fd00::1', 0.05],
+      ['10.1.0.2', undefined, 0.05],
+    ],
+  );
+});
+
+test('a name whose only host name cannot be looked up is unknown, and one that has no address is empty', (t) => {
+  const registry = new Registry();
+  const resolution = () => resolveDirect(sourcesOf(registry), { service: 'web' }, true);
+  registry.set({ 'web/a': { address: 'db.example' } });
+  t.like(resolution(), { kind: 'unavailable', obstacle: { cause: 'unresolved', problem: 'db.example' } });
+
+  registry.hosts.set('db.example', []);
+
+  t.deepEqual([resolution().kind, listed(registry)], ['found', []]);
+});
+
+test('a list has at most 5,000 instances, and no priority that Envoy rejects', (t) => {
+  const registry = new Registry();
+  const fill = (count: number, priorityOf: (at: number) => number) =>
+    registry.set(
+      Object.fromEntries(
+        Array.from({ length: count }, (_, at) => [
+          `web/i${at}`,
+          { address: '10.0.0.1', port: at + 1, priority: priorityOf(at) },
+        ]),
+      ),
+    );
+
+  fill(130, (at) => at);
+  t.is(listed(registry).at(-1)?.priority, 128);
+  fill(5_001, () => 0);
+  t.is(listed(registry).length, 5_000);
 });

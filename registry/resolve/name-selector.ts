@@ -1,17 +1,24 @@
-// Selects instances for a client that has dialed the number of a port. An instance that listens on this
+// Selects the instances that a name stands for. If the client has dialed the number of a port, an instance that listens on this
 // number gets the client there, whatever it calls the port. So a rollout may rename a port, or change the default. Pure.
 
 import { type InstanceEntry, partOf, type Selection } from '../catalog/selection.ts';
 import { portViews } from '../records/instances/port-views.ts';
 import { dnsLabel } from '../records/names/dns-label.ts';
-import type { Selector } from './selector.ts';
+import type { ServiceName } from '../records/names/service-name.ts';
+import { atPortNamed, byId, byTag, type Selector } from './selector.ts';
 
 /** For one selection. Clients may dial any number, so the cache starts again when it is full. */
 const cachedMax = 64;
 const known = new WeakMap<Selection, { readonly version: number; readonly byKey: Map<string, Selection> }>();
 
+/** `among`: what a prepared query has selected. */
+export function selectorOf({ id, portName, portNumber, tag }: ServiceName, among?: Selector): Selector {
+  const selector = among ?? (id === undefined ? byTag(tag) : byId(dnsLabel(id)));
+  return portNumber === undefined ? atPortNamed(selector, portName) : atPortNumber(selector, portNumber, portName);
+}
+
 /** The other instances are selected as by `atPortNamed`. */
-export function atPortNumber(selector: Selector, number: number, name: string | undefined): Selector {
+function atPortNumber(selector: Selector, number: number, name: string | undefined): Selector {
   const label = name ? dnsLabel(name) : '';
   const key = `number ${number} ${label}`;
   const viewOf = (member: InstanceEntry): InstanceEntry[] => {
