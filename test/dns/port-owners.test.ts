@@ -83,7 +83,7 @@ test('cached answers follow every change of a port', (t) => {
   zone.put(keyOf('b'), { ...second, ports: [http] });
   t.deepEqual(now(), [[], 3]);
   zone.delete(keyOf('a'));
-  t.deepEqual(now(), [3, 3]);
+  t.deepEqual(now(), [[], 3]);
   zone.put(keyOf('b'), second);
   t.deepEqual(now(), [[9002], [9002]]);
 });

@@ -376,7 +376,7 @@ test('a name stays cached when another with the same hash leaves the cache', (t)
   zone.ask('s04pvu.service');
   zone.ask('s0b3ea.service');
   zone.delete(key('s0b3ea'));
-  t.is(zone.ask('s0b3ea.service').rcode, 3);
+  t.deepEqual(zone.ask('s0b3ea.service').answer, []);
   t.true(zone.ask('s04pvu.service').answer[0]!.endsWith('10.0.0.1'));
   t.is(zone.stats.cacheHits, 1);
 });

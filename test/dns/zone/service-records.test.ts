@@ -20,7 +20,7 @@ test('a remote instance whose name would be too long gets no record that names i
   const registry = new RegistryLookup(resolver, undefined, false, undefined);
   const sources = { zone: zone.all[1]!, registry, catalog, bootstrap, hosts };
   const subject = { sources, name: '', selection: partOf(whole, remote) };
-  for (const { members, recordsOf } of [srvRecords(subject), browseRecords(subject)]) {
+  for (const { members, recordsOf } of [srvRecords(subject), browseRecords(subject, 'sctp')]) {
     const longest = Math.max(...members.flatMap(recordsOf).map(({ record }) => record.data.target.length));
     t.true(longest <= nameOctetsMax && longest >= nameOctetsMax - 6, `${longest} octets`);
   }
