@@ -14,16 +14,19 @@ import {
 } from '../../registry/records/journal/journal-entry.ts';
 import { manualWords } from '../../registry/records/names/wording.ts';
 
-/** A message stays below 8,000 characters, so that neither chat splits it. */
 const linesMax = 10;
+/** Slack splits a message above 4,000 characters, also within a code span. This leaves room for the last line. */
+const linesCharsMax = 3_950;
 const nameCharsMax = 130;
 
 /** A backquote would end the span. Slack reads `<!channel>` and `&lt;` in a span too, and Mattermost has no escape. */
 const lookalikes: Readonly<Record<string, string>> = { '`': 'ˋ', '<': '‹', '>': '›', '&': '＆', '@': '＠' };
 
 export function chatText(entries: readonly JournalEntry[]): string {
-  const more = entries.length > linesMax ? [`and ${entries.length - linesMax} more events`] : [];
-  return [...entries.slice(0, linesMax).map(lineOf), ...more].join('\n');
+  const lines = entries.slice(0, linesMax).map(lineOf);
+  while (lines.join('\n').length > linesCharsMax) lines.pop();
+  const more = entries.length - lines.length;
+  return [...lines, ...(more > 0 ? [`and ${more} more events`] : [])].join('\n');
 }
 
 function lineOf(entry: JournalEntry): string {

@@ -50,8 +50,11 @@ test('what others have written stays within its code span, and has no mention', 
 });
 
 test('a large outage is one short message', (t) => {
-  const long = 'x'.repeat(1_000);
-  const text = chatText(Array.from({ length: 100 }, () => failure({ cause: long, name: long, node: long })));
-  t.true(text.length < 8_000);
-  t.true(text.endsWith('\nand 90 more events'));
+  t.true(chatText(Array.from({ length: 100 }, () => failure())).endsWith('\nand 90 more events'));
+  for (const long of ['x'.repeat(1_000), '😀'.repeat(1_000), 'x'.repeat(118)]) {
+    const text = chatText(Array.from({ length: 100 }, () => failure({ cause: long, name: long, node: long })));
+    const lines = text.split('\n');
+    t.true(text.length <= 4_000 && lines.length > 1);
+    t.is(lines.at(-1), `and ${100 - (lines.length - 1)} more events`);
+  }
 });
