@@ -4,7 +4,7 @@ import { run } from './programs.ts';
 
 export class SigningKey {
   readonly fingerprint: string;
-  /** Such as 2030-12-31. */
+  /** The day on which the key, or the subkey that signs for it, expires first. Such as 2030-12-31. */
   readonly expires: string | undefined;
 
   /** `name` is anything by which gpg finds a key. Throws unless exactly one secret key has it. */
@@ -16,8 +16,11 @@ export class SigningKey {
       throw new Error(`several keys match "${name}"; give --key one of ${fingerprints.join(', ')}`);
     }
     this.fingerprint = fingerprints[0]!;
-    const seconds = Number(records.find(([type]) => type === 'sec')![6]);
-    this.expires = seconds > 0 ? new Date(seconds * 1000).toISOString().slice(0, 10) : undefined;
+    // gpg signs with the newest subkey that is valid, can sign and has its secret. Its doc/DETAILS has the fields.
+    const usable = records.filter((it) => it[0] === 'ssb' && !/[deir#]/.test(it[1]! + it[14]) && it[11]!.includes('s'));
+    const signers = [records.find(([type]) => type === 'sec'), usable.sort((a, b) => Number(b[5]) - Number(a[5]))[0]];
+    const seconds = Math.min(...signers.map((fields) => Number(fields?.[6]) || Infinity));
+    this.expires = seconds < Infinity ? new Date(seconds * 1000).toISOString().slice(0, 10) : undefined;
   }
 
   publicKey(): string {
