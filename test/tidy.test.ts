@@ -409,6 +409,7 @@ const networkAdapters: Readonly<Record<string, string>> = {
   'common/host/host-network.ts': 'hostNetwork',
   'common/host/look-up-host.ts': 'lookUpHost',
   'common/host/system-lookup.ts': 'systemLookup systemAddresses',
+  'common/http/http-proxy.ts': 'sendOutside throughProxy',
   'common/http/send-request.ts': 'sendRequest sendPatiently fetchText',
   'access/trust/join-exchange.ts': 'exchange',
   'common/kubernetes/api-client.ts': 'ApiClient',

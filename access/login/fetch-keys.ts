@@ -2,7 +2,7 @@
 // issuer-keys.ts decides when.
 
 import { createPublicKey, type KeyObject, type webcrypto } from 'node:crypto';
-import { sendRequest } from '../../common/http/send-request.ts';
+import { sendOutside } from '../../common/http/http-proxy.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
@@ -56,7 +56,7 @@ async function fetchObject(first: URL, { clock, deadlineMs, tls }: Fetching): Pr
   let url = first;
   for (let redirects = 0; redirects <= redirectsMax; redirects++) {
     const timeoutMs = Math.max(1, deadlineMs - clock.monotonicMs());
-    const response = await sendRequest({ url, tls, clock, timeoutMs, headers: { accept: 'application/json, */*' } });
+    const response = await sendOutside({ url, tls, clock, timeoutMs, headers: { accept: 'application/json, */*' } });
     const { body, headers, status } = response;
     if (status === 200) {
       const value = objectIn(await response.text(answerBytesMax));

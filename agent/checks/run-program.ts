@@ -36,8 +36,8 @@ export interface ProgramEnd {
 }
 
 const markVariable = 'ROLLCALL_CHECK_RUN';
-/** They may include passwords and tokens. */
-const ownSetting = /^(?:ROLLCALL|ETCD|ETCDCTL)_/;
+/** They may include passwords and tokens. The proxy is for webhooks and logins, and never for a check. */
+const ownSetting = /^(?:ROLLCALL|ETCD|ETCDCTL)_|^(?:HTTPS?_PROXY|https?_proxy)$/;
 /**
  * What systemd says to this process alone (systemd.exec(5)). A program that reports its own state
  * there would stop the agent's unit, or remove its stored sockets.

@@ -1,7 +1,8 @@
 // The HTTP requests of a bootstrap: plain or TLS, directly or through an HTTP proxy (--discovery-proxy).
 // Every exchange has its own connection.
 
-import { fetchText, type OutgoingRequest, sendRequest } from '../../common/http/send-request.ts';
+import { throughProxy } from '../../common/http/http-proxy.ts';
+import { fetchText } from '../../common/http/send-request.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import { type ClientTls, defaultClientTls } from '../../common/tls/client-tls.ts';
@@ -26,28 +27,11 @@ export function nodeHttp(options: NodeHttpOptions): HttpExchange {
   const proxy = options.proxy === undefined || options.proxy === '' ? undefined : parseProxy(options.proxy);
   const { clock, names, tls = defaultClientTls } = options;
   const lookup = { lookup: socketLookup(names) };
-  /** Where to connect, and for a plain request to a proxy, the whole URL (RFC 9112 section 3.2.2). */
-  const route = async (request: OutgoingRequest): Promise<Pick<OutgoingRequest, 'place' | 'target'>> => {
-    const { url } = request;
-    if (proxy === undefined) return { place: request.place ?? lookup };
-    const place = { ...lookup, host: proxy.hostname.replace(/^\[|\]$/g, ''), port: Number(proxy.port || 80) };
-    if (url.protocol !== 'https:') return { place, target: url.href };
-    // A tunnel to the TLS server (RFC 9110 section 9.3.6).
-    const target = `${url.hostname}:${url.port || 443}`;
-    const connect = { method: 'CONNECT', url: proxy, target, place, headers: { host: target }, body: undefined };
-    const { body, status } = await sendRequest({ ...request, ...connect });
-    if (status === 200) return { place: { socket: body.socket } };
-    body.socket.destroy();
-    throw new Error(`the proxy ${proxy.host} refused a connection to ${target}: ${status}`);
-  };
   return async ({ socketPath, url, ...rest }, signal) => {
-    const place = socketPath === undefined ? undefined : { path: socketPath };
-    const request = { ...rest, url: new URL(url), place, clock, signal, tls };
-    const { headers, status, text } = await fetchText({
-      ...request,
-      ...(await route(request)),
-      bytesMax: answerBytesMax,
-    });
+    const place = socketPath === undefined || proxy !== undefined ? lookup : { path: socketPath };
+    const direct = { ...rest, url: new URL(url), place, clock, signal, tls };
+    const request = proxy === undefined ? direct : await throughProxy(proxy, direct);
+    const { headers, status, text } = await fetchText({ ...request, bytesMax: answerBytesMax });
     return {
       status,
       headers: new Map(Object.entries(headers).map(([name, value]) => [name, String(value)])),

@@ -49,6 +49,12 @@ test('a script gets the environment without our own settings, and no input', asy
   t.is((await run('cat; echo "$LANG $ROLLCALL_PASSWORD|"')).summary, 'C |');
 });
 
+test('a script gets no HTTP proxy', async (t) => {
+  const env = { http_proxy: 'a', https_proxy: 'b', HTTP_PROXY: 'c', HTTPS_PROXY: 'd', MY_HTTP_PROXY: 'e' };
+  const probe = scriptProbe(['/usr/bin/env'], { ...dependencies, env });
+  t.deepEqual((await probe(new AbortController().signal)).output.match(/^\w+_proxy/gim), ['MY_HTTP_PROXY']);
+});
+
 test('a script gets nothing of what systemd says to the agent', async (t) => {
   const names = [
     'NOTIFY_SOCKET',
