@@ -17,7 +17,13 @@ export function groupsIn(claims: Claims, claim: string): string[] | undefined {
   const step = (from: unknown, name: string): unknown =>
     typeof from === 'object' && from !== null && Object.hasOwn(from, name) ? (from as Claims)[name] : undefined;
   const value = step(claims, claim) ?? claim.split('.').reduce(step, claims);
-  return value === undefined || value === null ? undefined : [value].flat().filter((it) => typeof it === 'string');
+  return value === undefined || value === null ? undefined : [value].flat().map(groupName);
+}
+
+/** Another form is shown as JSON, so that a refusal says what has arrived. A rounded number could name another group. */
+function groupName(value: unknown): string {
+  if (typeof value === 'number' && !Number.isSafeInteger(value)) return '(an inexact number)';
+  return typeof value === 'string' ? value : JSON.stringify(value);
 }
 
 export function withoutRoleText(claims: Claims, claim: string): string {

@@ -1,20 +1,23 @@
 // Adapter: the authorization code flow of OpenID Connect with PKCE, by openid-client. The library is loaded at the first use.
 
 import { hash } from 'node:crypto';
-import type { Configuration, CustomFetch } from 'openid-client';
-import { sendRequest } from '../../common/http/send-request.ts';
-import { printableLine } from '../../common/printable-text.ts';
+import type { ClientAuth, Configuration, CustomFetch } from 'openid-client';
+import { sendOutside } from '../../common/http/http-proxy.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { objectIn } from '../../common/runtime/json-in.ts';
 import { pemTls, publicTls } from '../../common/tls/client-tls.ts';
 import type { SignOnRecord } from '../../registry/records/access/sign-in-records.ts';
 import type { Claims } from '../login/check-claims.ts';
 import { groupsIn } from './claims.ts';
+import { blameOf, reasonOf, refusalOf } from './refusal.ts';
 
 type Library = typeof import('openid-client');
+/** How the client prefers to show its secret. */
+type Way = 'basic' | 'post';
 
 const requestMs = 10_000;
 const answerBytesMax = 1024 * 1024;
-const reasonCharsMax = 400;
+const plainGet = { method: 'GET', headers: {}, body: undefined, redirect: 'manual' } as const;
 
 /** One sign-in. Whoever knows the verifier has begun it. */
 export interface Attempt {
@@ -28,8 +31,8 @@ export interface Provider {
   begin(attempt: Attempt): Promise<string>;
   /** `query` is what the provider has added to the redirect URI. Resolves with verified claims. */
   finish(attempt: Attempt, query: string): Promise<Claims & { readonly sub: string }>;
-  /** Tries what can be tried without a person. */
-  check(): Promise<void>;
+  /** Tries what can be tried without a person. Resolves with the provider's answer if that proves nothing. */
+  check(): Promise<string | undefined>;
 }
 
 export type OpenProvider = typeof openProvider;
@@ -37,40 +40,45 @@ export type OpenProvider = typeof openProvider;
 export function openProvider(settings: SignOnRecord, clock: Clock): Provider {
   const using = async <T>(work: (library: Library, config: Configuration) => Promise<T>): Promise<T> => {
     const library = await import('openid-client');
+    const by = async (way: Way): Promise<T> => work(library, await discover(library, settings, way, clock));
     try {
-      return await work(library, await discover(library, settings, fetcher(settings, clock)));
+      // No document says which way a client was registered with. A refused client has not used up its code.
+      return await by('basic').catch((first: unknown) => {
+        if (blameOf(first) !== 'client' || settings.clientSecret === '') throw first;
+        return by('post').catch((second: unknown) => Promise.reject(blameOf(second) === 'client' ? first : second));
+      });
     } catch (error) {
-      throw new Error(printableLine(reasonOf(error)).slice(0, reasonCharsMax));
+      throw new Error(reasonOf(error));
     }
   };
   return {
     begin: ({ redirectUri, verifier }) =>
       using(async (library, config) => {
-        // Some providers refuse a scope that they do not know.
-        const hasGroups = config.serverMetadata().scopes_supported?.includes('groups');
-        const scopes =
-          settings.scopes.length > 0 ? settings.scopes : ['email', 'profile', ...(hasGroups ? ['groups'] : [])];
-        return library.buildAuthorizationUrl(config, {
+        const url = library.buildAuthorizationUrl(config, {
           redirect_uri: redirectUri,
-          scope: [...new Set(['openid', ...scopes])].join(' '),
           state: derived('state', verifier),
           nonce: derived('nonce', verifier),
           code_challenge: await library.calculatePKCECodeChallenge(verifier),
           code_challenge_method: 'S256',
-        }).href;
+        });
+        const asking = (scopes: readonly string[]): string =>
+          `${url}&${new URLSearchParams({ scope: [...new Set(['openid', ...scopes])].join(' ') })}`;
+        if (settings.scopes.length > 0) return asking(settings.scopes);
+        const [plain, withGroups] = [asking(['email', 'profile']), asking(['email', 'profile', 'groups'])];
+        if (!config.serverMetadata().scopes_supported?.includes('groups')) return plain;
+        // Keycloak also lists the scopes of other clients, and refuses them. It says so without a person.
+        const trial = await fetcher(settings, clock)(`${withGroups}&prompt=none`, plainGet).catch(() => undefined);
+        return trial?.headers.get('location')?.includes('error=invalid_scope') ? plain : withGroups;
       }),
     finish: ({ redirectUri, verifier }, query) =>
       using(async (library, config) => {
-        const tokens = await library.authorizationCodeGrant(
-          config,
-          Object.assign(new URL(redirectUri), { search: query }),
-          {
-            pkceCodeVerifier: verifier,
-            expectedState: derived('state', verifier),
-            expectedNonce: derived('nonce', verifier),
-            idTokenExpected: true,
-          },
-        );
+        const callback = Object.assign(new URL(redirectUri), { search: query });
+        const tokens = await library.authorizationCodeGrant(config, callback, {
+          pkceCodeVerifier: verifier,
+          expectedState: derived('state', verifier),
+          expectedNonce: derived('nonce', verifier),
+          idTokenExpected: true,
+        });
         const claims = tokens.claims()!;
         if ((claims.azp ?? settings.clientId) !== settings.clientId) throw new Error('its "azp" names another client');
         const hasGroups = groupsIn(claims, settings.groupsClaim) !== undefined;
@@ -86,13 +94,16 @@ export function openProvider(settings: SignOnRecord, clock: Clock): Provider {
 const derived = (what: 'nonce' | 'state', verifier: string): string =>
   hash('sha256', `${what} ${verifier}`, 'base64url');
 
-async function discover(library: Library, settings: SignOnRecord, fetch: CustomFetch): Promise<Configuration> {
+async function discover(library: Library, settings: SignOnRecord, way: Way, clock: Clock): Promise<Configuration> {
   const { clientId, clientSecret } = settings;
   const issuer = new URL(settings.issuer);
-  const authenticate: ReturnType<Library['None']> = (server, ...rest) => {
-    const isBasic = server.token_endpoint_auth_methods_supported?.includes('client_secret_basic') ?? true;
-    const withSecret = isBasic ? library.ClientSecretBasic : library.ClientSecretPost;
-    return (clientSecret === '' ? library.None() : withSecret(clientSecret))(server, ...rest);
+  const authenticate: ClientAuth = (server, client, body, headers) => {
+    if (clientSecret === '') return library.None()(server, client, body, headers);
+    const isOffered = server.token_endpoint_auth_methods_supported?.includes(`client_secret_${way}`) ?? true;
+    if (way === 'post' ? isOffered : !isOffered)
+      return library.ClientSecretPost(clientSecret)(server, client, body, headers);
+    // The library would also encode "-", "." and "_", which GitLab, Gitea and Google do not decode.
+    headers.set('authorization', `Basic ${btoa([clientId, clientSecret].map(encodeURIComponent).join(':'))}`);
   };
   // The record allows plain HTTP only on loopback.
   const execute = [
@@ -100,7 +111,7 @@ async function discover(library: Library, settings: SignOnRecord, fetch: CustomF
     ...(issuer.protocol === 'http:' ? [library.allowInsecureRequests] : []),
   ];
   const config = await library.discovery(issuer, clientId, undefined, authenticate, {
-    [library.customFetch]: fetch,
+    [library.customFetch]: fetcher(settings, clock),
     execute,
   });
   // The library makes exceptions, with which the shared issuers of Microsoft would admit every tenant.
@@ -109,43 +120,36 @@ async function discover(library: Library, settings: SignOnRecord, fetch: CustomF
   return config;
 }
 
-async function check(library: Library, config: Configuration, { urls }: SignOnRecord): Promise<void> {
+async function check(library: Library, config: Configuration, { urls }: SignOnRecord): Promise<string | undefined> {
   const server = config.serverMetadata();
   if (server.response_types_supported?.includes('code') === false)
     throw new Error('it lacks the authorization code flow');
   if (server.code_challenge_methods_supported?.includes('S256') === false) throw new Error('it lacks PKCE with S256');
   library.buildAuthorizationUrl(config, {});
-  const request = { method: 'GET', headers: {}, body: undefined, redirect: 'manual' } as const;
-  const keys = server.jwks_uri === undefined ? undefined : await config[library.customFetch]!(server.jwks_uri, request);
-  if (keys?.ok !== true) throw new Error('it does not provide the keys with which it signs');
-  // A provider verifies the client before it finds that the code is wrong.
+  if (server.id_token_signing_alg_values_supported?.every((name) => /^(HS|none)/.test(name)))
+    throw new Error('it does not sign ID tokens with a key pair, so give it a signing key');
+  const keys = server.jwks_uri ? await (await config[library.customFetch]!(server.jwks_uri, plainGet)).text() : '';
+  if (!Array.isArray(objectIn(keys)?.keys)) throw new Error('it does not provide the keys with which it signs');
   const code = library.randomPKCECodeVerifier();
-  await library
-    .genericGrantRequest(config, 'authorization_code', { code, code_verifier: code, redirect_uri: urls[0]! })
-    .catch((error: { error?: string; status?: number }) => {
-      if (error.status === 401 || error.error === 'invalid_client' || error.error === 'unauthorized_client')
-        throw new Error('it does not accept this client id and secret');
-      if (!(error instanceof library.ResponseBodyError)) throw error;
-    });
+  const parameters = { code, code_verifier: code, redirect_uri: urls[0]! };
+  try {
+    await library.genericGrantRequest(config, 'authorization_code', parameters);
+  } catch (error) {
+    if (blameOf(error) === 'unclear') return reasonOf(error);
+    if (blameOf(error) !== 'code') throw error;
+  }
+  return undefined;
 }
 
 function fetcher({ ca }: SignOnRecord, clock: Clock): CustomFetch {
   const tls = ca === '' ? publicTls : pemTls({ ca });
   return async (url, { body, headers, method }) => {
     const request = { url: new URL(url), method, headers, body: body?.toString() };
-    const response = await sendRequest({ ...request, tls, clock, timeoutMs: requestMs });
+    const response = await sendOutside({ ...request, tls, clock, timeoutMs: requestMs });
     const fields = Object.entries(response.headers).map(([name, value]) => [name, String(value)]);
     const text = await response.text(answerBytesMax);
+    // The library would not read the body of an error that has a challenge, as all of GitLab's do.
+    if (response.status >= 400) throw refusalOf(request, response.status, text);
     return new Response(text || null, { status: response.status, headers: Object.fromEntries(fields) });
   };
-}
-
-/** The library's own messages are general, and their causes say what is wrong. None of them quotes a token. */
-function reasonOf(error: unknown): string {
-  const { cause, error: code, error_description: text, message, status } = error as Readonly<Record<string, unknown>>;
-  if (typeof code === 'string') return `it says ${code}${typeof text === 'string' ? ` (${text})` : ''}`;
-  if (cause instanceof Error) return reasonOf(cause);
-  if (cause instanceof Response) return `${message} (status ${cause.status})`;
-  const issuer = (cause as { body?: { issuer?: unknown } } | undefined)?.body?.issuer;
-  return issuer ? `it calls itself ${issuer}` : `${message}${status === undefined ? '' : ` (status ${status})`}`;
 }

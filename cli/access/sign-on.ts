@@ -32,7 +32,7 @@ const set = defineVerb({
     ),
     url: listFlag('URL', 'where browsers reach the dashboard; default: the client URLs of the core nodes'),
     'groups-claim': textFlag('groups', 'NAME', 'the claim with the groups, or a path such as realm_access.roles'),
-    scopes: listFlag('SCOPE', 'besides openid; default: email, profile, and groups if the provider offers it'),
+    scopes: listFlag('SCOPE', 'besides openid; default: email, profile, and groups if the provider allows it'),
     'issuer-ca-file': textFlag('', 'FILE', "the CA of the provider's certificate; default: the public CAs"),
   },
   async run({ args, given, session, values }) {
@@ -56,17 +56,20 @@ const set = defineVerb({
     };
     const parsed = signOnRecord.read(JSON.stringify(settings));
     if ('problem' in parsed) throw badArgs(parsed.problem);
-    await session
-      .openProvider(settings, session.clock)
-      .check()
-      .catch((error: unknown) =>
-        Promise.reject(failure(`${issuer} cannot be used: ${messageOf(error)}; nothing was changed`)),
-      );
+    const uris = ['Register these redirect URIs there:', ...settings.urls];
+    const provider = session.openProvider(settings, session.clock);
+    const doubt = await provider.check().catch((error: unknown) => {
+      for (const line of uris) session.out.complain(line);
+      throw failure(`${issuer} cannot be used: ${messageOf(error)}; nothing was changed`);
+    });
     const isSame = (['issuer', 'clientId', 'groupsClaim'] as const).every((name) => before?.[name] === settings[name]);
     const save = (): Promise<void> => asRoot(signOnRecord.put(storeOf(session), '', settings));
     await endingSessions(session, ({ signOn }) => !isSame && signOn !== undefined, save);
-    const lines = [`people can sign in through ${issuer}`, 'Register these redirect URIs there:', ...settings.urls];
-    session.out.write(`${lines.join('\n')}\n`, { issuer, redirectUris: settings.urls });
+    session.out.write(`people can sign in through ${issuer}\n${uris.join('\n')}\n`, {
+      issuer,
+      redirectUris: settings.urls,
+    });
+    if (doubt) session.out.complain(`The client is unverified, so try a sign-in. To a made-up code, ${doubt}.`);
     if ((await asRoot(groupRecords.revisions(storeOf(session)))).size === 0)
       session.out.complain('No group has a role yet: "rollcall access grant --group GROUP ROLE" gives one.');
     await warnWithoutUsers(session);

@@ -77,7 +77,9 @@ export class SignOn {
   async #serve(context: Context, take: (step: Step) => Promise<object>): Promise<void> {
     const { clock, openProvider, store } = this.#options;
     const body = await new Promise<Buffer | BodyProblem>((resolve) => this.#bodies.read(context.req, resolve));
-    const fields = (typeof body === 'string' ? undefined : objectIn(body)) ?? {};
+    if (typeof body === 'string') throw new ApiError(Status.INVALID_ARGUMENT, `this sign-on request is ${body}`);
+    const fields = objectIn(body);
+    if (fields === undefined) throw new ApiError(Status.INVALID_ARGUMENT, 'expected a JSON object');
     const { peer } = new GatewayCall(context.req);
     const release = this.#attempts.take([addressOf(peer), `connection ${peer}`]);
     if (release === undefined) throw apiError('tooManyRequests');

@@ -49,7 +49,7 @@ withTools('chromium', 'openssl')(
     const { flags, issuer, stop } = await startProvider(t, [pageOf(core)]);
     await t.throwsAsync(setProvider(t, core, issuer), { message: /cannot be used: .*certificate/ });
     await t.throwsAsync(setProvider(t, core, issuer, { flags, secret: 'wrong' }), {
-      message: /not accept this client id and secret/,
+      message: /\nhttps:.*\/ui\/\n.*refuses the client's id, secret or redirect URI: it says \w+_client/,
     });
     t.true((await setProvider(t, core, issuer, { flags })).endsWith(`\n${pageOf(core)}\n`));
     await core.run('access', 'grant', '--group=shop-team', 'operator:web');

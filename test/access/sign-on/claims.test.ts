@@ -1,5 +1,5 @@
 import test from 'ava';
-import { groupsIn, nameIn } from '../../../access/sign-on/claims.ts';
+import { groupsIn, nameIn, withoutRoleText } from '../../../access/sign-on/claims.ts';
 import { loginUserName, loginUserOf } from '../../../access/sign-on/login-user.ts';
 import { formatToken, parseToken, withoutJoinTokens } from '../../../access/trust/join-token.ts';
 
@@ -16,8 +16,18 @@ test('groups are a list or one text, under a name or a path, and a missing claim
   ];
   t.deepEqual(
     names.map((name) => groupsIn(claims, name)),
-    [['a'], ['b'], ['c'], [], undefined, undefined, undefined],
+    [['a', '1'], ['b'], ['c'], [], undefined, undefined, undefined],
   );
+});
+
+test('a refusal shows groups of any form, and a rounded number names no group', (t) => {
+  const refusal = (groups: unknown) => withoutRoleText({ sub: '1', groups }, 'groups');
+  t.regex(refusal([4711]), /these groups: "4711"/);
+  t.regex(refusal({ ops: { 1: 'example.com' } }), /these groups: "\{.*ops/);
+  t.regex(refusal([{ name: 'ops' }]), /these groups: "\{.*name.*ops/);
+  t.regex(refusal([]), /no groups/);
+  t.false(groupsIn({ groups: { ops: false } }, 'groups')!.includes('ops'));
+  t.false(groupsIn(JSON.parse('{"groups":[9007199254740993]}'), 'groups')!.includes('9007199254740992'));
 });
 
 test('a name is one short line, and the user of its login tells its session whatever it contains', (t) => {

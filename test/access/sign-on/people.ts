@@ -13,7 +13,7 @@ export function setProvider(
   t: Scope,
   core: Machine,
   issuer: string,
-  { secret = client.secret as string, flags = [] as string[] } = {},
+  { id = client.id as string, secret = client.secret as string, flags = [] as string[] } = {},
 ) {
   const file = join(temporaryDirectory(t), 'secret');
   writeFileSync(file, `${secret}\n`);
@@ -21,7 +21,7 @@ export function setProvider(
     'sign-on',
     'set',
     `--issuer=${issuer}`,
-    `--client-id=${client.id}`,
+    `--client-id=${id}`,
     `--client-secret-file=${file}`,
     ...flags,
   );

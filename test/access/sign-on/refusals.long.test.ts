@@ -100,6 +100,8 @@ test.serial('a sign-on fails unless all of it is right, and its name gives no ri
     t.regex((await finish(await proofFor(claims, options))).message ?? 'accepted', reason);
   t.regex((await finish({ ...(await proofFor()), verifier: 'a'.repeat(64) })).message, /"state"/);
   t.regex((await finish({ ...(await proofFor()), redirectUri: 'https://other.example/ui/' })).message, /works only at/);
+  t.regex((await finish({ ...(await proofFor()), query: `code=${'0'.repeat(17_000)}` })).message, /is too large$/);
+  t.regex((await finish([])).message, /expected a JSON object/);
   t.is(await core.run('dashboard', 'sessions', '-w', 'json'), '[]\n');
 
   const proof = await proofFor({ email: 'root', sub: 'root' });
