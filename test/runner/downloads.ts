@@ -4,7 +4,14 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Architecture, Parts } from '../../deploy/package/parts.ts';
-import { keycloakHome, keycloakTools } from '../access/sign-on/keycloak-download.ts';
+import {
+  dexProgram,
+  dexTools,
+  giteaProgram,
+  giteaTools,
+  keycloakHome,
+  keycloakTools,
+} from '../access/sign-on/provider-downloads.ts';
 import { examples, offlinePackages } from '../docs/example-packages.ts';
 import { debianRoot, offlineNpm, windowsNode, wineSystem } from '../harness/download-cache.ts';
 import { pathOf } from '../harness/installed.ts';
@@ -70,6 +77,8 @@ const downloads: readonly Download[] = [
   row('the disk of Debian 14', /^machines\/debian-14$/, hasGuests, () => imageOf(debian14)),
   row('the disk like RHEL', /^machines\/(like-rhel|intentions-podman)$/, hasGuests, () => imageOf(likeRhel)),
   row('Keycloak', /^access\/sign-on\/keycloak/, keycloakTools.every(pathOf), keycloakHome),
+  row('Gitea', /^access\/sign-on\/gitea/, giteaTools.every(pathOf), giteaProgram),
+  row('Dex', /^access\/sign-on\/dex/, dexTools.every(pathOf), dexProgram),
   xdsRow('the gRPC client in Go', /^proxy\/xds\/(go|libraries|every-client)\b/, 'go'),
   xdsRow('the gRPC client in Java', /^proxy\/xds\/(java|libraries|every-client)\b/, 'java'),
   xdsRow('the gRPC client in Python', /^proxy\/xds\/(python|libraries|every-client)\b/, 'python'),

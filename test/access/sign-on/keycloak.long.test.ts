@@ -9,8 +9,8 @@ import { freePorts } from '../../harness/free-ports.ts';
 import { foundCluster } from '../../harness/joined-cluster.ts';
 import { spawnProgram, temporaryDirectory } from '../../harness/rollcall.ts';
 import { withTools } from '../../harness/tools.ts';
-import { keycloakHome, keycloakTools } from './keycloak-download.ts';
 import { client, laptop, loginLine, pageOf, setProvider } from './people.ts';
+import { keycloakHome, keycloakTools } from './provider-downloads.ts';
 
 test.after.always(closeBrowser);
 
@@ -21,6 +21,27 @@ const groupMapper = {
   protocolMapper: 'oidc-group-membership-mapper',
   config: { 'claim.name': 'groups', 'full.path': 'false', 'id.token.claim': 'true' },
 };
+
+const manager = { clientId: 'manager', secret: 'secret', serviceAccountsEnabled: true };
+const managersUser = {
+  username: 'service-account-manager',
+  serviceAccountClientId: 'manager',
+  enabled: true,
+  clientRoles: { 'realm-management': ['manage-clients'] },
+};
+
+/** The discovery document then lists the scope, although our client may not ask for it. */
+async function addScopeOfOtherClients(issuer: string, name: string): Promise<void> {
+  const body = new URLSearchParams({ grant_type: 'client_credentials', client_id: 'manager', client_secret: 'secret' });
+  const tokens = await (await fetch(`${issuer}/protocol/openid-connect/token`, { method: 'POST', body })).json();
+  await fetch(`${issuer.replace('/realms/', '/admin/realms/')}/client-scopes`, {
+    method: 'POST',
+    headers: { authorization: `Bearer ${tokens.access_token}`, 'content-type': 'application/json' },
+    body: JSON.stringify({ name, protocol: 'openid-connect' }),
+  });
+  const { scopes_supported } = await (await fetch(`${issuer}/.well-known/openid-configuration`)).json();
+  if (!scopes_supported.includes(name)) throw new Error(`Keycloak does not list the scope ${name}`);
+}
 
 withTools('chromium', ...keycloakTools)(
   'a group of Keycloak gives a role on the dashboard and the command line',
@@ -33,9 +54,10 @@ withTools('chromium', ...keycloakTools)(
       realm: 'company',
       enabled: true,
       groups: [{ name: 'shop-team' }],
-      users: [{ ...person, groups: ['shop-team'], credentials: [{ type: 'password', value: 'secret' }] }],
+      users: [{ ...person, groups: ['shop-team'], credentials: [{ type: 'password', value: 'secret' }] }, managersUser],
       clients: [
         { clientId: client.id, secret: client.secret, redirectUris: [pageOf(core)], protocolMappers: [groupMapper] },
+        manager,
       ],
     };
     writeFileSync(join(home, 'data/import/company-realm.json'), JSON.stringify(realm));
@@ -60,7 +82,7 @@ withTools('chromium', ...keycloakTools)(
     );
 
     await t.throwsAsync(setProvider(t, core, issuer, { secret: 'wrong' }), {
-      message: /not accept this client id and secret/,
+      message: /\nhttps:.*\/ui\/\n.*refuses the client's id, secret or redirect URI: it says \w+_client/,
     });
     await setProvider(t, core, issuer);
     const { page } = await openPage(t, pageOf(core), { ignoreHTTPSErrors: true });
@@ -74,6 +96,7 @@ withTools('chromium', ...keycloakTools)(
       .filter({ hasText: /has no role.*"shop-team"/ })
       .waitFor();
     await core.run('access', 'grant', '--group=shop-team', 'editor:shop/');
+    await addScopeOfOtherClients(issuer, 'groups');
     await begin();
     const terminal = laptop(t);
     t.regex(await terminal.must(await loginLine(page)), /as anna@example.com \(editor:shop\/\)/);
