@@ -9,7 +9,7 @@ import { pemTls, publicTls } from '../../common/tls/client-tls.ts';
 import type { SignOnRecord } from '../../registry/records/access/sign-in-records.ts';
 import type { Claims } from '../login/check-claims.ts';
 import { groupsIn } from './claims.ts';
-import { blameOf, reasonOf, refusalOf } from './refusal.ts';
+import { blameOf, doubtIn, reasonOf, refusalOf } from './refusal.ts';
 
 type Library = typeof import('openid-client');
 /** How the client prefers to show its secret. */
@@ -41,14 +41,15 @@ export function openProvider(settings: SignOnRecord, clock: Clock): Provider {
   const using = async <T>(work: (library: Library, config: Configuration) => Promise<T>): Promise<T> => {
     const library = await import('openid-client');
     const by = async (way: Way): Promise<T> => work(library, await discover(library, settings, way, clock));
+    const suggestsOtherWay = (error: unknown): boolean => blameOf(error) === 'client' || blameOf(error) === 'request';
     try {
       // No document says which way a client was registered with. A refused client has not used up its code.
       return await by('basic').catch((first: unknown) => {
-        if (blameOf(first) !== 'client' || settings.clientSecret === '') throw first;
-        return by('post').catch((second: unknown) => Promise.reject(blameOf(second) === 'client' ? first : second));
+        if (!suggestsOtherWay(first) || settings.clientSecret === '') throw first;
+        return by('post').catch((second: unknown) => Promise.reject(suggestsOtherWay(second) ? first : second));
       });
     } catch (error) {
-      throw new Error(reasonOf(error));
+      throw new Error(reasonOf(error), { cause: (error as Error).cause });
     }
   };
   return {
@@ -87,7 +88,7 @@ export function openProvider(settings: SignOnRecord, clock: Clock): Provider {
         // A better name is not worth a failure.
         return { ...(await (hasGroups ? more.catch(() => ({})) : more)), ...claims };
       }),
-    check: () => using((library, config) => check(library, config, settings)),
+    check: () => using((library, config) => check(library, config, settings)).catch(doubtIn),
   };
 }
 
@@ -120,7 +121,7 @@ async function discover(library: Library, settings: SignOnRecord, way: Way, cloc
   return config;
 }
 
-async function check(library: Library, config: Configuration, { urls }: SignOnRecord): Promise<string | undefined> {
+async function check(library: Library, config: Configuration, { urls }: SignOnRecord): Promise<undefined> {
   const server = config.serverMetadata();
   if (server.response_types_supported?.includes('code') === false)
     throw new Error('it lacks the authorization code flow');
@@ -132,13 +133,7 @@ async function check(library: Library, config: Configuration, { urls }: SignOnRe
   if (!Array.isArray(objectIn(keys)?.keys)) throw new Error('it does not provide the keys with which it signs');
   const code = library.randomPKCECodeVerifier();
   const parameters = { code, code_verifier: code, redirect_uri: urls[0]! };
-  try {
-    await library.genericGrantRequest(config, 'authorization_code', parameters);
-  } catch (error) {
-    if (blameOf(error) === 'unclear') return reasonOf(error);
-    if (blameOf(error) !== 'code') throw error;
-  }
-  return undefined;
+  await library.genericGrantRequest(config, 'authorization_code', parameters);
 }
 
 function fetcher({ ca }: SignOnRecord, clock: Clock): CustomFetch {

@@ -23,6 +23,7 @@ export interface Habits {
   readonly challenges: boolean;
   /** It refuses a made-up code before it looks at the client. */
   readonly readsCodeFirst: boolean;
+  readonly wrongMethod: Answer;
   readonly wrongSecret: Answer;
   readonly wrongCode: Answer;
   /** Undefined if it compares the redirect URI only with that of the code. */
@@ -42,6 +43,7 @@ export const conforming: Habits = {
   decodesBasic: true,
   challenges: false,
   readsCodeFirst: false,
+  wrongMethod: [401, 'invalid_client', 'another method'],
   wrongSecret: [401, 'invalid_client'],
   wrongCode: [400, 'invalid_grant'],
   groupsScope: 'unknown',
@@ -145,7 +147,7 @@ export async function standIn(t: Scope, habits: Habits): Promise<{ issuer: strin
     shown.push(method);
     if (basic && form.has('client_secret')) return [400, 'invalid_request'];
     if (habits.readsCodeFirst && asked === undefined) return habits.wrongCode;
-    if (!habits.accepts.includes(method)) return [401, 'invalid_client', 'another method'];
+    if (!habits.accepts.includes(method)) return habits.wrongMethod;
     if (id !== habits.id) return [401, 'invalid_client'];
     if (secret !== habits.secret) return habits.wrongSecret;
     if (habits.unknownRedirectUri && form.get('redirect_uri') !== registeredUri) return habits.unknownRedirectUri;

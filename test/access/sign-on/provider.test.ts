@@ -51,6 +51,7 @@ test('the secret reaches a provider by whichever method it accepts', async (t) =
     [{ accepts: ['post'] }, 'basic post'],
     [{ accepts: ['post'], readsCodeFirst: true, challenges: true }, 'basic post'],
     [{ ...providers.Gitea, secret: conforming.secret }, 'basic post'],
+    [{ accepts: ['post'], wrongMethod: [400, 'invalid_request'] }, 'basic post'],
     [{ secret: '' }, 'post'],
   ];
   for (const [differences, methods] of cases) {
@@ -59,6 +60,12 @@ test('the secret reaches a provider by whichever method it accepts', async (t) =
     t.is(shown.join(' '), methods, JSON.stringify(differences));
     await t.notThrowsAsync(check());
   }
+});
+
+test('a refusal of the second method does not hide a wrong secret', async (t) => {
+  const habits = { accepts: ['basic'], wrongMethod: [400, 'invalid_request'] } as const;
+  const { check } = await clientOf(t, habits, { clientSecret: 'wrong' });
+  await t.throwsAsync(check(), { message: refusing(conforming.wrongSecret) });
 });
 
 test('an answer that proves nothing is repeated, and refuses nobody', async (t) => {
