@@ -80,7 +80,8 @@ for (const [what, more] of [
 
     const headers = { 'x-consul-token': (await core.run('acl', 'bootstrap')).trim() };
     await core.run('acl', 'enable', '--force');
-    const method = { Name: 'ci', Type: 'jwt', Config: { OIDCDiscoveryURL: at('ci'), BoundAudiences: ['rollcall'] } };
+    const Config = { OIDCDiscoveryURL: at('ci'), BoundAudiences: ['rollcall'], JWTSupportedAlgs: ['ES256'] };
+    const method = { Name: 'ci', Type: 'jwt', Config };
     const ask = (verb: string, path: string, body: object) =>
       fetch(`http://127.0.0.1:${api}/v1/acl/${path}`, { method: verb, headers, body: JSON.stringify(body) });
     await eventually('the auth method', async () => (await ask('PUT', 'auth-method', method)).ok);
