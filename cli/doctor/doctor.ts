@@ -119,12 +119,12 @@ export async function examine(session: Session, advice: MachineAdvice, domain: s
     refusesKeeper: cluster.refusesKeeper,
     advice,
   });
-  const findings = [
-    ...cluster.findings,
-    ...registry,
-    ...(await resolverSetupCheck()),
-    ...(await virtualCheck(session, domain)),
-  ];
+  const setup = await resolverSetupCheck();
+  // Beside a fault of the set-up, a lookup may have worked by chance.
+  const proven = registry.filter(
+    ({ state, subject }) => setup.length === 0 || subject !== 'resolver' || state !== 'ok',
+  );
+  const findings = [...cluster.findings, ...proven, ...setup, ...(await virtualCheck(session, domain))];
   return { findings, reports: cluster.reports ?? [] };
 }
 

@@ -2,6 +2,7 @@
 // other programs. Pure.
 
 import { fallbackInUse, type Machine } from '../resolver/choice.ts';
+import { isBypassed, vpnRepair } from '../resolver/dnsmasq-choice.ts';
 import { forwarderServers, isMarked, type PartName, parts } from '../resolver/parts.ts';
 import { type Finding, ok, warning } from './finding.ts';
 
@@ -32,6 +33,8 @@ interface OlderPart {
 
 const hasLinkLocalAddress = (text: string): boolean => text.includes('169.254.255.86/32');
 const linkLocalFault = "is of 0.6.0, and other programs may take its address 169.254.255.86 for this machine's own";
+const mayLoop = (text: string): boolean => isMarked(text) && !text.includes('dns-loop-detect');
+const loopFault = 'is of 0.7.0 or older, with which dnsmasq and a VPN can ask each other in a loop';
 
 /** The first row that matches a file counts. */
 const olderParts: readonly OlderPart[] = [
@@ -47,6 +50,8 @@ const olderParts: readonly OlderPart[] = [
     isOlder: (text) => isMarked(text) && !text.includes(forwarderServers[0]!),
     fault: 'is of 0.6.0, with which programs that use musl or c-ares often miss services',
   },
+  { name: 'forwarder', isOlder: mayLoop, fault: loopFault },
+  { name: 'dnsmasq', isOlder: mayLoop, fault: loopFault },
 ];
 
 /** What an older release has set up, and what has changed on the machine since its set-up. */
@@ -61,6 +66,10 @@ export function resolverSetupFindings(machine: Machine): Finding[] {
   if (isMarked(files.forwarder) && enabled.includes('dnsmasq.service')) {
     const advice = 'disable the unit dnsmasq, or run "rollcall resolver setup --undo", start it, and set up again';
     return [warning('resolver', 'the units dnsmasq and rollcall-dnsmasq both want port 53', advice)];
+  }
+  if (isBypassed(machine)) {
+    const text = "/etc/resolv.conf no longer begins with the set-up's dnsmasq, so lookups of services can fail";
+    return [warning('resolver', text, `run "rollcall resolver setup" as root; if a VPN has that file, ${vpnRepair}`)];
   }
   if (isMarked(files.fallback) && resolved !== undefined && fallbackInUse(machine).length === 0) {
     const text = 'this machine has other name servers now, but its lookups still go to those of FallbackDNS too';

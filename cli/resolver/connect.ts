@@ -9,6 +9,7 @@ import { lasting, lastingHarm, observe } from '../../network/bystanders/bystande
 import { scriptOf } from '../../network/virtual/setup-plan.ts';
 import type { SessionEnvironment } from '../session.ts';
 import { type Choice, choose, type Machine } from './choice.ts';
+import { isBypassed } from './dnsmasq-choice.ts';
 import {
   type Change,
   commandsOf,
@@ -61,7 +62,8 @@ export async function connectResolver(context: Context, responder: Responder): P
   }
   const wanted = partNames.filter((name) => name in change.to).map((name) => parts[name]);
   const isInstalled = isDone(change) && wanted.every(({ unit }) => !unit || machine.enabled.includes(unit));
-  const isWorking = isInstalled && (await faultOf(context, domains, system.lookUp)) === undefined;
+  const isWorking =
+    isInstalled && !isBypassed(machine) && (await faultOf(context, domains, system.lookUp)) === undefined;
   if (!isWorking) {
     await install(context, change, { domains, resolver: choice.resolver });
     for (const { path } of wanted) {

@@ -14,18 +14,30 @@ import {
   marked,
   profile,
 } from './part-texts.ts';
-import { forwarderServers, isMarked, localServer } from './parts.ts';
+import { forwarderServers, isMarked, localServer, vpnNotice } from './parts.ts';
 
 export const byHand = '"rollcall host --dns-print-forwarding" prints the settings for unbound, bind and dnsmasq';
+export const vpnRepair =
+  'turn off the VPN\'s DNS ("tailscale set --accept-dns=false"), or stop NetBird while you run "rollcall resolver setup", or switch to systemd-resolved: see docs/reference/dns-forwarding.md';
 /** Settings of dnsmasq that change no answer. */
 const neutralSetting =
   /^(#|$|(user|group|interface|except-interface|listen-address|local-service|cache-size|bind-\w+|log-\w+)\b|conf-dir=\/etc\/dnsmasq\.d)/;
 const oldMuslWarning = 'musl before 1.2.4 finds no service with more than about 28 addresses behind dnsmasq';
 
 export function withDnsmasq(machine: Machine, responder: Responder): Choice | Refusal {
+  if (vpnNotice.test(machine.resolvConf)) return { refusal: `a VPN writes /etc/resolv.conf; ${vpnRepair}` };
   const choice = whichDnsmasq(machine, responder);
   if ('refusal' in choice) return choice;
   return { ...choice, warnings: [...choice.warnings, ...searchWarnings(machine, responder)] };
+}
+
+/** Whether programs first ask another server than the set-up's dnsmasq. NetBird asks our forwarder before all others. */
+export function isBypassed(machine: Machine): boolean {
+  const { files, resolvConf } = machine;
+  const [[first = ''], vpn] = [serversIn(resolvConf), vpnNotice.exec(resolvConf)?.[1]];
+  if (isMarked(files.forwarder)) return vpn !== 'NetBird' && ![localServer, ...forwarderServers].includes(first);
+  if (isMarked(files.listing) || isMarked(files.profile)) return first !== localServer;
+  return isMarked(files.dnsmasq) && (vpn !== undefined || !isLocal(machine, first));
 }
 
 /** A library gives up its search at a domain for which no answer comes. */
@@ -50,8 +62,8 @@ function whichDnsmasq(machine: Machine, responder: Responder): Choice | Refusal 
     return { resolver: "NetworkManager's dnsmasq", files, warnings: underserved(oldMuslWarning), server: first };
   }
   const hasResolver =
-    !active.includes('rollcall-dnsmasq.service') &&
-    (port53.includes('*') || port53.includes(localServer) || port53.includes(first));
+    (first !== localServer && port53.includes(first)) ||
+    (!active.includes('rollcall-dnsmasq.service') && (port53.includes('*') || port53.includes(localServer)));
   return hasResolver ? withRunningDnsmasq(machine, responder) : withForwarder(machine, responder);
 }
 
@@ -78,7 +90,7 @@ function withRunningDnsmasq(machine: Machine, responder: Responder): Choice | Re
     ),
     ...(caching === undefined ? [] : [`with "${caching}", dnsmasq distorts splits and weights; remove that setting`]),
   ];
-  const rules = { dnsmasq: marked(dnsmasqRules(responder)) };
+  const rules = { dnsmasq: marked([...dnsmasqRules(responder), 'dns-loop-detect']) };
   const choice = { resolver: 'dnsmasq', files: rules, warnings, server: isAsked ? first : localServer };
   const writer = writerOf(machine);
   // An operator, or resolvconf, has seen to it that programs ask it.

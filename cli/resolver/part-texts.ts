@@ -4,6 +4,7 @@ import { dnsmasqRules, linkAddress, type Responder, resolvedLinks } from '../../
 import { formatHostPort } from '../../common/config/host-port.ts';
 import { virtualBridge } from '../../common/host/host-network.ts';
 import { forwarderListing, forwarderServers, localServer, mark, profileId, releaseAddresses } from './parts.ts';
+import { follower, upstreamsDirectory } from './upstreams.ts';
 
 export function marked(lines: readonly string[]): string {
   return `${[mark, ...lines].join('\n')}\n`;
@@ -46,15 +47,16 @@ export const connectionListing: Listing = {
   remove: [forgetConnection],
 };
 
-/** A dnsmasq that changes no answer: it has no cache, and asks the servers of /etc/resolv.conf in their order. */
+/** A dnsmasq that changes no answer: it has no cache, and asks the servers that follow it in /etc/resolv.conf in their order. */
 export function forwarderUnit(program: string, responder: Responder, listing: Listing = forwarderListing): string {
   const servers = dnsmasqRules(responder).filter((rule) => rule.startsWith('server='));
+  const escaped = (script: string): string => script.replaceAll('$', () => '$$').replaceAll('\n', ' \\\n');
   const isListening = `ss -Hlun src ${forwarderServers[0]}:53 | grep -q .`;
   return marked([
     '[Unit]',
     'Description=Forwards the domains of Rollcall to it, and other names to the servers of /etc/resolv.conf',
     ...(listing.after === undefined
-      ? ['Wants=nss-lookup.target', 'Before=nss-lookup.target']
+      ? ['Wants=nss-lookup.target', 'Before=nss-lookup.target tailscaled.service netbird.service']
       : [`After=${listing.after}`]),
     'Before=rollcall-host.service',
     'StartLimitIntervalSec=0',
@@ -62,14 +64,17 @@ export function forwarderUnit(program: string, responder: Responder, listing: Li
     'Type=exec',
     '# dnsmasq skips itself in /etc/resolv.conf only at an address that an interface has.',
     ...forwarderServers.map((server) => `ExecStartPre=ip address replace ${server}/32 dev lo`),
-    `ExecStart=${program} --keep-in-foreground --conf-file=/dev/null --pid-file --log-facility=- \\`,
+    `RuntimeDirectory=${upstreamsDirectory}`,
+    'RuntimeDirectoryPreserve=restart',
+    `ExecStart=sh -c '${escaped(follower)} & \\`,
+    `  exec ${program} --keep-in-foreground --conf-file=/dev/null --pid-file --log-facility=- \\`,
     `  --listen-address=${[localServer, ...forwarderServers].join()} --bind-interfaces --dns-forward-max=1000 \\`,
-    '  --no-hosts --cache-size=0 --strict-order --proxy-dnssec \\',
-    `  ${servers.map((rule) => `--${rule}`).join(' ')}`,
+    `  --resolv-file=/etc/resolv.conf --resolv-file=/run/${upstreamsDirectory}/servers --dns-loop-detect \\`,
+    `  --no-hosts --cache-size=0 --strict-order --proxy-dnssec ${servers.map((rule) => `--${rule}`).join(' ')}'`,
     '# It is listed only while it runs. Programs otherwise ask the other name servers directly.',
     `ExecStartPost=timeout 20 sh -c 'until ${isListening}; do sleep 0.1; done'`,
-    ...listing.add.map((command) => `ExecStartPost=-+sh -c '${command}'`),
-    ...[releaseAddresses, ...listing.remove].map((command) => `ExecStopPost=-+sh -c '${command}'`),
+    ...listing.add.map((command) => `ExecStartPost=-+sh -c '${escaped(command)}'`),
+    ...[releaseAddresses, ...listing.remove].map((command) => `ExecStopPost=-+sh -c '${escaped(command)}'`),
     'Restart=always',
     'RestartSec=1s',
     'ProtectSystem=strict',
