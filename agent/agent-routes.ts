@@ -67,7 +67,7 @@ export interface AgentRoutesOptions extends ControlOptions, Pick<GuardOptions, '
   readonly audience?: Audience;
   /** Adds the routes that need more of the process than its services and the registry. */
   readonly addManagement?: (router: Routes) => void;
-  readonly onRefusal?: (context: Context, refusal: Refusal) => void;
+  readonly onOutcome?: (context: Context, refusal?: Refusal) => void;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -119,11 +119,12 @@ export function agentRequestListener(options: AgentRoutesOptions): AgentRequestL
     try {
       refuseForwarded(context.req);
       await next();
+      options.onOutcome?.(context);
       if (context.status === 404 && context.body == null && context.respond !== false) answerUnknownPath(context);
     } catch (thrown) {
       const error = asRefusal(thrown);
       if (!(error instanceof Refusal)) throw error;
-      options.onRefusal?.(context, error);
+      options.onOutcome?.(context, error);
       // RFC 9110 section 15.5.9: the server does not wait for the rest of the request.
       if (error.status === 408) context.set('Connection', 'close');
       answerText(context, error.status, error.message);

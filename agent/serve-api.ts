@@ -16,7 +16,7 @@ import { rulesConfirmation } from './acl/acl-store.ts';
 import { agentDashboard, commandAccess } from './agent-dashboard.ts';
 import { agentRequestListener } from './agent-routes.ts';
 import type { AgentSettings } from './agent-settings.ts';
-import { noteRefusal } from './api/polling-clients.ts';
+import { noteOutcome } from './api/polling-clients.ts';
 import { IgnoredFields } from './definitions/ignored-fields.ts';
 import type { DemandedProtection } from './demanded-protection.ts';
 import { CatalogRoom } from './external/catalog-room.ts';
@@ -109,7 +109,7 @@ export function serveApi(parts: ApiParts): AgentApi {
     ...(acls && { confirmAcls: rulesConfirmation(acls.rules, kv) }),
     audience: metrics.audience,
     addManagement: (router) => void streams.push(...addManagementRoutes(router, parts, { access, bodies, kv, uses })),
-    onRefusal: (context, refusal) => noteRefusal(context, refusal, registry.directClients),
+    onOutcome: (context, refusal) => noteOutcome(context, refusal, registry.directClients),
     bodies,
     clock,
     dashboard,

@@ -35,7 +35,7 @@ export function withServiceName(args: readonly string[]): readonly string[] {
   const [text = ''] = args;
   const name = labelsBefore(text, usualDomains) && parseServiceName(text, usualDomains);
   if (typeof name !== 'object') return args;
-  if (Object.keys(name).length === 1) return args.with(0, name.service);
+  if (Object.keys(name).length === 1) return args.with(0, text.slice(0, name.service.length));
   throw usageError(`"${text}" says more than the name of a service, which is all that this command takes`);
 }
 

@@ -105,7 +105,7 @@ export async function serve(
   const forwarder = createForwarder(settings, values.staleFor, { clock, random, log }, stats);
   const lookup =
     forwarder === undefined ? lookUpHost : withRecursors(lookUpHost, (asked) => forwarder.askUncached(asked));
-  const hosts = new HostAddresses({ isOwn, lookup, clock, log, limitList: environment.limitList });
+  const hosts = new HostAddresses({ ...environment, isOwn, lookup, slowLane: registry.slowLane });
   let threads: AnsweringThreads | undefined;
   const follow = (): void => {
     stats.unreadableValues = registry.unreadableValues;

@@ -58,6 +58,8 @@ export class HostRegistry {
   readonly hasCopy: Promise<boolean>;
   /** Undefined with `--report-usage=false`. */
   readonly usage: HostUsage | undefined;
+  /** See `HostAddressesOptions`. */
+  readonly slowLane = { isTaken: false };
   /** While this process is the keeper: the services that have callers and no instance. */
   vacant: readonly string[] = [];
   readonly #options: HostRegistryOptions;
@@ -136,6 +138,7 @@ export class HostRegistry {
     const direct = new DirectClients({
       ...rest,
       resolver: this.resolver,
+      addresses: () => this.#hosts?.known,
       onFirst: () => this.answer({}),
       onProblems: (problems) => this.status.problems.set('direct clients', problems),
     });
@@ -218,7 +221,11 @@ export class HostRegistry {
 
   /** The addresses of the host names that instances have. Their lookups begin with the first call. */
   hostAddresses(lookup: HostLookup): HostAddresses {
-    this.#hosts ??= new HostAddresses({ ...this.#options, isOwn: () => false, lookup });
+    if (this.#hosts === undefined) {
+      const [saved, { slowLane }] = [this.directClients.savedAddresses, this];
+      this.#hosts = new HostAddresses({ ...this.#options, isOwn: () => false, lookup, saved, slowLane });
+      this.#hosts.onChange(() => this.directClients.addressesChanged());
+    }
     this.#hosts.follow(this.resolver.hostNames);
     return this.#hosts;
   }

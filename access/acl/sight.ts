@@ -31,11 +31,9 @@ export function seesNothing(rules: Rules): boolean {
  * of that service were registered.
  */
 export function registeredNames(catalog: Catalog, name: string): readonly string[] {
-  const members =
-    catalog
-      .service(labelOfService(serviceNames(name).service))
-      ?.whole()
-      .members() ?? [];
+  const label = labelOfService(serviceNames(name).service);
+  const entry = catalog.service(label) ?? catalog.departures.services(label)[0];
+  const members = entry?.whole().members() ?? [];
   const names = new Set(Array.from(members, ({ instance }) => givenNameOf(instance)));
   return names.size === 0 || names.has(name) ? [name] : [...names];
 }

@@ -6,7 +6,7 @@ import { toRead, toReadAny } from '../../access/acl/rights.ts';
 import { limitsOf, registeredNames, seenWith } from '../../access/acl/sight.ts';
 import { directList, type ListSources, resolveDirect } from '../../registry/direct/direct-list.ts';
 import { type DirectQuery, queryOfName } from '../../registry/direct/direct-name.ts';
-import { labelOfService } from '../../registry/records/names/dns-label.ts';
+import { misreadText } from '../../registry/records/names/service-name.ts';
 import type { DirectKind } from '../../registry/records/reports/usage-record.ts';
 import type { HostAddresses } from '../../registry/resolve/host-addresses.ts';
 import { type Known, type Resolution, settled, type Unavailable } from '../../registry/resolve/resolution.ts';
@@ -47,17 +47,20 @@ export class AskedName {
    * Resolves with the number of instances that the service has, when it has been read. Rejects with a Refusal if the
    * token may not read the service, whose list would be empty.
    */
-  async prepare(): Promise<number> {
+  async prepare(wasAllowed = false): Promise<number> {
     const [{ resolver }, caller] = [this.#registry, callerOf(this.context)];
     await this.#registry.ownChanges({ service: resolver.serviceOf(this.query.service) });
     const { tiers } = await resolver.settle({ ...this.query, selector: undefined });
     const [service, { datacenter }] = [resolver.serviceOf(this.query.service), this.query];
+    const size = tiers.reduce((sum, { whole, zone }) => sum + (zone === undefined ? whole.size : 0), 0);
+    // The spelling for which it was allowed is forgotten some time after the last instance.
+    if (size === 0 && wasAllowed) return 0;
     const maySee = registeredNames(resolver.status.catalog, service).some((it) =>
       caller.access.has(toRead('service', it, datacenter)),
     );
     // A refusal must not tell how a hidden service is spelled.
     caller.permit(...(maySee ? [] : [toRead('service', service, datacenter)]), toReadAny('node'));
-    return tiers.reduce((sum, { whole, zone }) => sum + (zone === undefined ? whole.size : 0), 0);
+    return size;
   }
 
   /** Rejects with a Refusal if a service has this very name, whose dots have been read as those of a tag. */
@@ -65,10 +68,7 @@ export class AskedName {
     const { name, query } = this;
     if (query.tag === undefined || !callerOf(this.context).access.may(toRead('service', name))) return;
     if ((await this.#registry.resolver.settle({ service: name })).kind !== 'found') return;
-    throw new Refusal(
-      400,
-      `${name} means a tag of ${query.service}; write the service ${name} as ${labelOfService(name)}`,
-    );
+    throw new Refusal(400, misreadText(name, query));
   }
 
   look(mayWait?: false): Known | Unavailable;

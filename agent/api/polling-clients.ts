@@ -110,9 +110,12 @@ export function labelOf(context: Context): string | undefined {
 }
 
 /** Has operators told of a direct client that is refused again and again. */
-export function noteRefusal(context: Context, { message }: Refusal, directClients: DirectClients): void {
+export function noteOutcome(context: Context, refusal: Refusal | undefined, directClients: DirectClients): void {
   const label = labelOf(context);
-  if (label !== undefined) directClients.refuse(factsOf(context, { label, subject: '' }).name, message);
+  if (label === undefined) return;
+  const { id, name } = factsOf(context, { label, subject: `${context.path} ${context.query.service}` });
+  if (refusal === undefined) directClients.admit(id);
+  else directClients.refuse(name, refusal.message, id);
 }
 
 function factsOf(context: Context, { label, subject }: Asker): ClientFacts {

@@ -47,13 +47,14 @@ async function deliveriesForTraefik(context: Context, parts: TraefikParts): Prom
   if (earlier !== undefined) notePoll(earlier, clock);
   const names = new Set(named.length > 0 ? named : await visibleServices(context, registry));
   const asked = [...names].map((name) => new AskedName(context, name, parts));
-  const sizes = await Promise.all(asked.map((each) => each.prepare()));
-  if (sizes.reduce((sum, size) => sum + size, 0) > instancesMax) {
-    throw new Refusal(400, `these services have more than ${instancesMax} instances; name fewer in ?service=`);
-  }
-  const waits: Promise<unknown>[] = [];
-  for await (const each of inSlices(asked, clock)) waits.push(each.settle());
-  await Promise.all(waits);
+  let size = 0;
+  await eachInSlices(asked, clock, async (each) => {
+    const more = await each.prepare(earlier?.lastOf(each.name) !== undefined);
+    size += more;
+    if (size > instancesMax)
+      throw new Refusal(400, `these services have more than ${instancesMax} instances; name fewer in ?service=`);
+    await each.settle();
+  });
   const client = asker && clients.of(context, asker);
   if (client !== undefined && client !== earlier) notePoll(client, clock);
   const deliveryOf = (each: AskedName): Delivery => {
@@ -67,20 +68,32 @@ async function deliveriesForTraefik(context: Context, parts: TraefikParts): Prom
     if (delivery === undefined) throw refusalFor(resolution.obstacle, registry.resolver);
     return delivery;
   };
-  const deliveries: Delivery[] = [];
-  for await (const each of inSlices(asked, clock)) deliveries.push(deliveryOf(each));
-  const best = deliveries.map((it) => ({ ...it, targets: it.targets.filter(({ priority }) => priority === 0) }));
-  client?.offer(best);
-  return best;
+  const deliveries = await eachInSlices(asked, clock, async (each) => {
+    const { targets, ...rest } = deliveryOf(each);
+    return { ...rest, targets: targets.filter(({ priority }) => priority === 0) };
+  });
+  client?.offer(deliveries);
+  return deliveries;
 }
 
-/** Gives the other work of the host a turn every few milliseconds. */
-async function* inSlices<Item>(items: readonly Item[], clock: Clock): AsyncGenerator<Item> {
-  let endMs = clock.monotonicMs() + sliceMs;
+/** Like `Promise.all` of `map`, but the other work of the host gets a turn every few milliseconds. The first failure ends it. */
+async function eachInSlices<Item, Result>(
+  items: readonly Item[],
+  clock: Clock,
+  work: (item: Item) => Promise<Result>,
+): Promise<Result[]> {
+  const results: Promise<Result>[] = [];
+  let [endMs, hasFailed] = [clock.monotonicMs() + sliceMs, false];
   for (const item of items) {
-    if (clock.monotonicMs() > endMs) endMs = await sleep(clock, 0).then(() => clock.monotonicMs() + sliceMs);
-    yield item;
+    // Even without a pause, this lets the work on earlier items advance, so that it counts for this slice.
+    await (clock.monotonicMs() > endMs
+      ? sleep(clock, 0).then(() => (endMs = clock.monotonicMs() + sliceMs))
+      : undefined);
+    if (hasFailed) break;
+    results.push(work(item));
+    results.at(-1)!.catch(() => (hasFailed = true));
   }
+  return Promise.all(results);
 }
 
 function notePoll(client: PollingClient, clock: Clock): void {

@@ -45,6 +45,12 @@ async function otherName(session: Session, service: string, names: readonly stri
     : `; it is an alias of ${target}`;
 }
 
+/** The name with which a service is registered, for any spelling that DNS takes. This reads the keys of all instances. */
+export async function readSpelling(session: Session, name: string): Promise<string> {
+  const alike = (await readServiceNames(session)).filter((each) => labelOfService(each) === name.toLowerCase());
+  return alike.includes(name) ? name : (alike.sort()[0] ?? name);
+}
+
 /** Like `clientNameOf`, except that a service which is registered under this very name, with its dots, comes first. */
 export async function readClientName(
   session: Session,

@@ -11,13 +11,14 @@ import { hiddenName } from '../../common/runtime/limits/holder-names.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { directList, resolveDirect } from '../../registry/direct/direct-list.ts';
 import { type ResolvedList, resolvedList, resolvedListOf, resolvePath } from '../../registry/direct/resolved-list.ts';
-import { formatServiceName, type ServiceName } from '../../registry/records/names/service-name.ts';
+import { formatServiceName, misreadText, type ServiceName } from '../../registry/records/names/service-name.ts';
 import { unaliased } from '../../registry/records/routing/service-alias.ts';
 import { HostAddresses } from '../../registry/resolve/host-addresses.ts';
 import { selectorOf } from '../../registry/resolve/name-selector.ts';
 import { obstacleText, settled } from '../../registry/resolve/resolution.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { type LocalAgent, NoAgent } from '../local-agent.ts';
+import { readClientName } from '../reads/known-names.ts';
 import { readAliases } from '../reads/routing-read.ts';
 import type { Session } from '../session.ts';
 import { withResolver } from '../sites/command-resolver.ts';
@@ -180,6 +181,11 @@ class ListSource {
       hosts.follow(Object.assign(new Set(resolver.hostNames), { version: this.#reads++ }));
       const resolution = await settled((mayWait) => resolveDirect({ hosts, resolver }, query, mayWait));
       if (resolution.kind === 'unavailable') throw new Error(obstacleText(resolution.obstacle));
+      const isMisread =
+        name.tag &&
+        resolution.tier.whole.size === 0 &&
+        !(await readClientName(this.#session, `${name.tag}.${name.service}`, {})).tag;
+      if (isMisread) throw new Error(misreadText(`${name.tag}.${name.service}`, name));
       return resolvedListOf(service, directList({ hosts, resolver }, resolution), resolver.home.datacenter);
     });
   }

@@ -10,10 +10,10 @@ import { problemOf, verdictOf } from '../../registry/records/instances/verdict.t
 import { dnsLabel, instanceLabel } from '../../registry/records/names/dns-label.ts';
 import type { ServiceName } from '../../registry/records/names/service-name.ts';
 import { unaliased } from '../../registry/records/routing/service-alias.ts';
-import { ExitError, exitCodes } from '../exit-error.ts';
+import { ExitError, exitCodes, ifAllowed } from '../exit-error.ts';
 import { readShutOutHosts, type ShutOutHosts, shutOutText } from '../reads/admission-read.ts';
 import { readAllLayouts } from '../reads/all-layouts.ts';
-import { readClientName, serviceHint } from '../reads/known-names.ts';
+import { readClientName, readSpelling, serviceHint } from '../reads/known-names.ts';
 import { readAliases } from '../reads/routing-read.ts';
 import { usageError, wrongUsage } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
@@ -23,6 +23,8 @@ import { placeOf } from './place.ts';
 const section = 'Flags';
 /** The pause between two reads doubles from the first to the second. */
 const pauseMs = { min: 50, max: 500 } as const;
+/** How often an absent service is sought under other spellings. */
+const searchMs = 3_000;
 const problemsShownMax = 5;
 
 export const serviceWait = defineVerb({
@@ -91,14 +93,21 @@ interface Found {
 async function awaited(session: Session, { readName, count, timeoutMs }: Wish): Promise<Found> {
   const { clock } = session;
   const endMs = clock.monotonicMs() + timeoutMs;
+  let searchedMs = Number.NEGATIVE_INFINITY;
+  const spellings = new Map<string, string>();
   for (let pause: number = pauseMs.min; ; pause = Math.min(2 * pause, pauseMs.max)) {
     try {
       const name = await readName();
       if (name.datacenter || name.isQuery) throw usageError('service wait takes no datacenter and no prepared query');
-      const service = unaliased(await readAliases(session), name.service);
-      const instances = (await readAllLayouts(session, service)).instances
-        .map(({ instance }) => instance)
-        .filter((instance) => isNamed(instance, name));
+      const asked = unaliased(await readAliases(session), name.service);
+      const service = spellings.get(asked) ?? asked;
+      const all = (await readAllLayouts(session, service)).instances.map(({ instance }) => instance);
+      if (all.length === 0 && clock.monotonicMs() >= searchedMs + searchMs) {
+        spellings.set(asked, (await ifAllowed(readSpelling(session, asked))) ?? asked);
+        searchedMs = clock.monotonicMs();
+        if (spellings.get(asked) !== service) continue;
+      }
+      const instances = all.filter((instance) => isNamed(instance, name));
       const isGuarded = instances.some((instance) => instance.isGuarded);
       const shutOut: ShutOutHosts = isGuarded ? await readShutOutHosts(session, service) : () => [];
       const answered = instances.filter((it) => isServing(it) && !it.hold && shutOut(it).length === 0);

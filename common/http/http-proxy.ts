@@ -21,7 +21,7 @@ export function proxyFor(url: URL, env: Readonly<Record<string, string | undefin
   if (variable(name) === '' || exceptions.some((entry) => covers(entry, url))) return undefined;
   const proxy = URL.parse(variable(name).replace(/^(?!\w+:\/\/)/, 'http://'));
   if (proxy !== null && /^https?:\/\/[^/]+\/$/.test(proxy.href)) return proxy;
-  throw new Error(`${name.toUpperCase()} is invalid: expected http[s]://[USER:PASSWORD@]HOST:PORT`);
+  throw new Error(`${name.toUpperCase()} is invalid: expected a URL such as http://proxy.example:3128`);
 }
 
 /** The request to send in its place: with the whole URL (RFC 9112 section 3.2.2), or in a tunnel (RFC 9110 section 9.3.6). */

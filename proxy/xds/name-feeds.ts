@@ -37,6 +37,8 @@ export class NameFeed {
   readonly query: DirectQuery | string;
   /** With the number of resources for which each reads it. */
   readonly readers = new Map<FeedReader, number>();
+  /** The same query without the permissions, if these hide anything. */
+  readonly #unlimited: DirectQuery | undefined;
   readonly #name: string;
   readonly #options: FeedOptions;
   readonly #onChange: () => void;
@@ -47,7 +49,9 @@ export class NameFeed {
 
   constructor(name: string, limits: Rules | undefined, options: FeedOptions & { onChange(feed: NameFeed): void }) {
     const query = queryOfName(name, options.domains);
-    this.query = limits && typeof query === 'object' ? { ...query, selector: seenWith(query.selector, limits) } : query;
+    const unlimited = limits && typeof query === 'object' ? query : undefined;
+    this.query = unlimited ? { ...unlimited, selector: seenWith(unlimited.selector, limits!) } : query;
+    this.#unlimited = unlimited;
     this.#name = name;
     this.#options = options;
     this.#onChange = () => options.onChange(this);
@@ -84,8 +88,12 @@ export class NameFeed {
       });
       return { isPending: true };
     }
-    if (resolution.kind !== 'unavailable')
-      return { snapshot: new Snapshot(this.#name, { query, resolution }, this.#options) };
+    if (resolution.kind !== 'unavailable') {
+      const isHidden =
+        this.#unlimited && resolution.kind === 'absent' && resolver.resolve(this.#unlimited, false).kind === 'found';
+      const snapshot = new Snapshot(this.#name, { query, resolution }, this.#options);
+      return isHidden ? { snapshot, problem: 'its token may not read the instances' } : { snapshot };
+    }
     const { obstacle } = resolution;
     return obstacle.datacenter !== undefined || obstacle.cause === 'unresolved'
       ? { problem: obstacleText(obstacle) }

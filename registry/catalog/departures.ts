@@ -5,17 +5,21 @@ import { cached } from '../../common/runtime/cached.ts';
 import type { InstanceEntry } from './selection.ts';
 import { ServiceEntry } from './service-entry.ts';
 
-/** A period that has seen so many sets of tags ends early. */
+/** A period that has seen so many different instances ends early. */
 const periodInstancesMax = 2_000;
+
+const namesOf = ({ instance }: InstanceEntry): string => `${instance.tags} ${instance.ports?.map(({ name }) => name)}`;
 
 export class Departures {
   /** By label: those of this period, and of the one before it. */
   #periods = [new Map<string, ServiceEntry>()];
-  /** One instance stands for all of its service that have the same tags. */
+  /** One instance stands for all of its service that have the same tags and names of ports. */
   readonly #seen = new Set<string>();
 
-  add({ label, name }: ServiceEntry, member: InstanceEntry): void {
-    const key = `${label} ${member.instance.tags}`;
+  /** `successor`: what the instance has become, if it stays. */
+  add({ label, name }: ServiceEntry, member: InstanceEntry, successor?: InstanceEntry): void {
+    if (successor !== undefined && namesOf(successor) === namesOf(member)) return;
+    const key = `${label} ${namesOf(member)}`;
     if (this.#seen.has(key)) return;
     if (this.#seen.size >= periodInstancesMax) this.endPeriod();
     this.#seen.add(key);

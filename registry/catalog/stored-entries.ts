@@ -143,7 +143,7 @@ export class StoredEntries {
       const old = replaced?.kind === 'instance' ? replaced.member : undefined;
       const service = this.#serviceFor(reading.instance.service);
       const member = service.put(old, this.#options.amend(key, reading.instance), revisions);
-      if (old?.instance.tags.some((tag) => !member.instance.tags.includes(tag))) this.departures.add(service, old);
+      if (old !== undefined) this.departures.add(service, old, member);
       next = { layout, kind: 'instance', service, member, registered: reading.instance };
       if (!isReload || old === undefined || !isSameInstance(old, member)) this.#instanceChanged(next, old, revision);
     } else if (reading.kind === 'node') {

@@ -31,6 +31,8 @@ export interface DirectClientsOptions extends TaskEnvironment {
   readonly resolver: Resolver;
   readonly reporter: Reporter;
   readonly values: { readonly dataDir: string };
+  /** Those of the host names that are known now. */
+  readonly addresses: () => object | undefined;
   /** From now on, drains must wait for this process. */
   readonly onFirst: () => void;
   readonly onProblems: (problems: readonly string[]) => void;
@@ -42,6 +44,7 @@ interface AbsentClient extends Omit<SavedClient, 'services'> {
 }
 
 interface RefusedClient {
+  readonly name: string;
   readonly firstMs: number;
   readonly lastMs: number;
   readonly endMs: number;
@@ -49,11 +52,13 @@ interface RefusedClient {
 }
 
 export class DirectClients {
+  /** Those of host names in the last process. */
+  savedAddresses = new Map<string, readonly string[]>();
   readonly #options: DirectClientsOptions;
   readonly #clients = new Set<DirectClient>();
   /** By id. */
   readonly #absent = new Map<string, AbsentClient>();
-  /** By name. */
+  /** By id. */
   readonly #refused = new Map<string, RefusedClient>();
   readonly #timers: Timer[] = [];
   #sweeps: Timer | undefined;
@@ -69,9 +74,18 @@ export class DirectClients {
   async recall(store: ClientStore): Promise<string | undefined> {
     const { clock, reporter, resolver, values } = this.#options;
     if (values.dataDir === '') return undefined;
-    this.#saved = new SavedClients({ ...this.#options, ...store, ...values, ...reporter, clients: () => this.#list() });
+    const addresses = (): object => this.#options.addresses() ?? Object.fromEntries(this.savedAddresses);
+    this.#saved = new SavedClients({
+      ...this.#options,
+      ...store,
+      ...values,
+      ...reporter,
+      addresses,
+      clients: () => this.#list(),
+    });
     const saved = await this.#saved.read();
     if (saved === undefined) return undefined;
+    this.savedAddresses = new Map(Object.entries(saved.addresses));
     for (const { services, ...client } of saved.clients) {
       const followed = services.map((service) => [service, resolver.subscribe({ service }, () => {})] as const);
       this.#absent.set(client.id, { ...client, services: new Map(followed) });
@@ -102,15 +116,24 @@ export class DirectClients {
     if (!this.#isClosed && this.#clients.delete(client)) this.#saved?.changed();
   }
 
-  /** A request of this client has failed, so it keeps its old lists, or has none. */
-  refuse(name: string, reason: string): void {
-    const [{ clock }, earlier] = [this.#options, this.#refused.get(name)];
+  addressesChanged(): void {
+    if (!this.#isClosed && this.#clients.size > 0) this.#saved?.changed();
+  }
+
+  /** A request of this client has failed, so it keeps its old lists, or has none. `id` tells namesakes apart. */
+  refuse(name: string, reason: string, id: string = name): void {
+    const [{ clock }, earlier] = [this.#options, this.#refused.get(id)];
     if (this.#isClosed || (earlier === undefined && this.#refused.size >= refusedMax)) return;
     const lastMs = clock.monotonicMs();
     const pauseMs = earlier ? Math.max(refusedMs.pause, 3 * (lastMs - earlier.lastMs)) : returnMs.max;
     const endMs = lastMs + Math.min(refusedMs.pauseMax, pauseMs);
-    this.#refused.set(name, { firstMs: earlier?.firstMs ?? lastMs, lastMs, endMs, reason: reason.slice(0, 300) });
+    this.#refused.set(id, { name, firstMs: earlier?.firstMs ?? lastMs, lastMs, endMs, reason: reason.slice(0, 300) });
     this.#sweeps ??= clock.every(sweepMs, () => this.#sweep());
+  }
+
+  /** A request of the client with this id has been answered. */
+  admit(id: string): void {
+    this.#refused.delete(id);
   }
 
   /** The client asks for a name of this service. With `hasList`, it may have an older list with any of its instances. */
@@ -189,8 +212,8 @@ export class DirectClients {
         .filter((holding) => !isSilent && holding.lagMs(nowMs) >= lagMsMax)
         .map(({ service }) => `${clientProblemStart}${facts.name} has not accepted the last changes of ${service}`),
     );
-    for (const [name, { endMs, firstMs, lastMs, reason }] of this.#refused) {
-      if (nowMs > endMs) this.#refused.delete(name);
+    for (const [id, { endMs, firstMs, lastMs, name, reason }] of this.#refused) {
+      if (nowMs > endMs) this.#refused.delete(id);
       else if (lastMs - firstMs >= refusedMs.min) problems.push(`${clientProblemStart}${name} is refused: ${reason}`);
     }
     this.#options.onProblems(problems.slice(0, problemsMax));

@@ -1,6 +1,6 @@
 // The list that every direct client gets for a name: IP addresses, each with its priority and its share. Pure.
 
-import { isIP } from 'node:net';
+import { isIPv4, isIPv6 } from 'node:net';
 import { canonicalAddress } from '../../common/host/network.ts';
 import { type Allotment, allotmentsOf } from '../resolve/allotments.ts';
 import { clientMark } from '../resolve/client-mark.ts';
@@ -14,7 +14,7 @@ const priorityMax = 128;
 
 export interface ListSources {
   readonly resolver: Resolver;
-  readonly hosts: Pick<HostAddresses, 'addresses' | 'firstLookup'>;
+  readonly hosts: Pick<HostAddresses, 'addresses' | 'firstLookups'>;
 }
 
 /** One address of an instance. */
@@ -35,11 +35,7 @@ export function resolveDirect({ hosts, resolver }: ListSources, query: Query, ma
     ({ family, instance }) => family === 0 && !hosts.addresses(instance.address.toLowerCase()),
   );
   const names = unknown.map(({ instance }) => instance.address.toLowerCase());
-  const until = mayWait
-    ? Iterator.from(names)
-        .map((name) => hosts.firstLookup(name))
-        .find(Boolean)
-    : undefined;
+  const until = mayWait ? hosts.firstLookups(names) : undefined;
   if (until !== undefined) return { kind: 'pending', until };
   if (unknown.length < all.length) return resolution;
   return blockedBy([{ cause: 'unresolved', datacenter: undefined, problem: names[0] }], false);
@@ -63,15 +59,15 @@ export function directList(
 }
 
 /** The addresses of a host name divide its share. Those of IPv6 are the same machines again, which may listen only on IPv4. */
-export function targetsOf({ hosts }: ListSources, allotment: Allotment): Target[] {
-  const given = allotment.instance.address;
-  const found = isIP(given) === 0 ? (hosts.addresses(given.toLowerCase()) ?? []) : [given];
+export function targetsOf({ hosts }: ListSources, { instance, priority, share }: Allotment): Target[] {
+  if (isIPv4(instance.address)) return [{ instance, priority, share, address: instance.address }];
+  const found = isIPv6(instance.address) ? [instance.address] : (hosts.addresses(instance.address.toLowerCase()) ?? []);
   const all = found.flatMap((each) => canonicalAddress(each) ?? []);
-  const [ipv4, ipv6] = [all.filter((each) => !each.includes(':')), all.filter((each) => each.includes(':'))];
-  const [main, others] = ipv4.length > 0 ? [ipv4, ipv6] : [ipv6, []];
+  const [main, others] = all.some(isIPv4) ? [all.filter(isIPv4), all.filter(isIPv6)] : [all, []];
   return main.map((address, at) => ({
-    ...allotment,
-    share: allotment.share / main.length,
+    instance,
+    priority,
+    share: share / main.length,
     address,
     alternate: others[at],
   }));

@@ -1,5 +1,5 @@
 // The direct clients of a process in its data directory. They go on using their last lists while the host restarts, so
-// the next process must know whom to wait for.
+// the next process must know whom to wait for, and which addresses they have got for host names.
 
 import { join } from 'node:path';
 import * as v from 'valibot';
@@ -22,6 +22,8 @@ const savedFile = v.object({
   /** The record for drains that the process has left in the cluster when it stopped. */
   readerKey: v.optional(v.string()),
   clients: v.array(savedClient),
+  /** Those of the host names in their lists. */
+  addresses: v.optional(v.record(v.string(), v.array(v.string())), {}),
 });
 
 type Content = Pick<field.Value<typeof savedFile>, 'clients' | 'readerKey'>;
@@ -35,6 +37,7 @@ export interface SavedClientsOptions extends TaskEnvironment, ClientStore {
   readonly dataDir: string;
   readonly role: string;
   readonly clients: () => readonly SavedClient[];
+  readonly addresses: () => object;
 }
 
 export class SavedClients {
@@ -78,8 +81,13 @@ export class SavedClients {
 
   async #write({ clients, readerKey }: Content): Promise<void> {
     const { bootId, clock, disk } = this.#options;
+    const addresses = this.#options.addresses();
     this.#task.rest(restMs);
     if (clients.length === 0) await disk.remove(this.#path);
-    else await disk.replace(this.#path, JSON.stringify({ savedMs: clock.wallMs(), bootId, readerKey, clients }));
+    else
+      await disk.replace(
+        this.#path,
+        JSON.stringify({ savedMs: clock.wallMs(), bootId, readerKey, clients, addresses }),
+      );
   }
 }

@@ -32,8 +32,8 @@ const refreshMs = 5_000;
 const tickMs = 500;
 const refreshesPerTickMax = 10;
 
-/** For so long, a list waits for the addresses of a new name, instead of lacking them. */
-const firstLookupMs = 1_000;
+/** A lookup that takes longer is slow. A list waits this long for the first one of a name. */
+const slowMs = 1_000;
 
 /** Further addresses of a host are ignored. */
 const addressesPerHostMax = 16;
@@ -45,7 +45,9 @@ interface Found {
 }
 
 interface Host {
-  readonly addedMs: number;
+  /** When a list has first lacked it. */
+  neededMs?: number;
+  isSlow?: boolean;
   /** Undefined until the first lookup has succeeded. */
   found: Found | undefined;
   /** When the latest lookup started; undefined if there was none. */
@@ -61,6 +63,10 @@ export interface HostAddressesOptions {
    */
   readonly isOwn: (host: string) => boolean;
   readonly lookup: HostLookup;
+  /** What the last process knew. Each entry is taken out when its name appears, and counts until a lookup succeeds. */
+  readonly saved?: Map<string, readonly string[]>;
+  /** All lookups of a process share two threads, so those of slow names take turns at one. */
+  readonly slowLane?: { isTaken: boolean };
   readonly clock: Clock;
   readonly log: Logger;
   readonly limitList?: LimitList | undefined;
@@ -70,11 +76,12 @@ export class HostAddresses implements Versioned {
   readonly #options: HostAddressesOptions;
   /** Ordered by lookup time, the longest ago first. */
   readonly #hosts = new Map<string, Host>();
-  readonly #new = new Set<string>();
+  #new = new Set<string>();
   readonly #share = new FairShare({ name: 'host names', max: hostsMax, reserve: hostsMax / 10 });
   readonly #unlist: (() => void) | undefined;
   /** Runs only while there are names. */
   #timer: Timer | undefined;
+  readonly #slowLane: { isTaken: boolean };
   readonly #listeners = new Set<() => void>();
   readonly onChange: Changes = toldTo(this.#listeners);
   #version = 0;
@@ -86,6 +93,7 @@ export class HostAddresses implements Versioned {
 
   constructor(options: HostAddressesOptions) {
     this.#options = options;
+    this.#slowLane = options.slowLane ?? { isTaken: false };
     this.#unlist = options.limitList?.add(this.#share);
   }
 
@@ -107,13 +115,21 @@ export class HostAddresses implements Versioned {
     return this.#hosts.get(host)?.found?.octets;
   }
 
-  /** For a host without addresses. Undefined unless it is new; otherwise it resolves when it has some, or is no longer new. */
-  firstLookup(host: string): Promise<boolean> | undefined {
+  /** All that are known, for the next process. */
+  get known(): Record<string, readonly string[]> {
+    return Object.fromEntries([...this.#hosts].flatMap(([name, { found }]) => (found ? [[name, found.texts]] : [])));
+  }
+
+  /** A list lacks these hosts, so they go first. Resolves when each has had its first lookup; undefined if none is worth a wait. */
+  firstLookups(names: readonly string[]): Promise<boolean> | undefined {
     const { clock } = this.#options;
-    const timeoutMs =
-      (this.#hosts.get(host)?.addedMs ?? Number.NEGATIVE_INFINITY) + firstLookupMs - clock.monotonicMs();
-    const isMet = (): boolean => this.addresses(host) !== undefined;
-    return timeoutMs > 0 ? waitUntil(clock, { changes: this.onChange, isMet, timeoutMs }) : undefined;
+    const isOpen = (name: string): boolean => this.#hosts.get(name)?.problem === '' && !this.addresses(name);
+    const open = names.filter(isOpen);
+    const neededMs = open.map((name) => (this.#hosts.get(name)!.neededMs ??= clock.monotonicMs()));
+    const timeoutMs = neededMs.reduce((a, b) => Math.max(a, b), -Infinity) + slowMs - clock.monotonicMs();
+    if (timeoutMs <= 0) return undefined;
+    this.#new = new Set([...open.filter((name) => this.#new.has(name)), ...this.#new]);
+    return waitUntil(clock, { changes: this.onChange, isMet: () => !open.some(isOpen), timeoutMs });
   }
 
   /** Resolves these host names from now on, and no others. Cheap if the names are unchanged. */
@@ -132,9 +148,11 @@ export class HostAddresses implements Versioned {
         this.#warnFull(names.size);
         continue;
       }
-      const addedMs = this.#options.clock.monotonicMs();
-      this.#hosts.set(name, { addedMs, found: undefined, askedAtMs: undefined, isAsking: false, problem: '' });
+      this.#hosts.set(name, { found: undefined, askedAtMs: undefined, isAsking: false, problem: '' });
       this.#new.add(name);
+      const saved = this.#options.saved?.get(name);
+      this.#options.saved?.delete(name);
+      if (saved?.length) this.#learn(this.#hosts.get(name)!, saved);
     }
     if (this.#hosts.size > 0) this.#timer ??= this.#options.clock.every(tickMs, () => this.#tick());
     this.#proceed();
@@ -176,8 +194,8 @@ export class HostAddresses implements Versioned {
     }
     if (this.#refreshesLeft === 0) return undefined;
     const due = this.#options.clock.monotonicMs() - refreshMs;
-    for (const [name, { askedAtMs, isAsking }] of this.#hosts) {
-      if (isAsking) continue;
+    for (const [name, { askedAtMs, isAsking, isSlow }] of this.#hosts) {
+      if (isAsking || (isSlow && this.#slowLane.isTaken)) continue;
       if (askedAtMs !== undefined && askedAtMs > due) return undefined;
       this.#refreshesLeft--;
       return name;
@@ -194,11 +212,14 @@ export class HostAddresses implements Versioned {
     host.askedAtMs = this.#options.clock.monotonicMs();
     host.isAsking = true;
     this.#asking++;
+    if (host.isSlow) this.#slowLane.isTaken = true;
     try {
       this.#learn(host, await this.#options.lookup(name));
     } catch (error) {
       this.#fail(name, host, messageOf(error));
     }
+    if (host.isSlow) this.#slowLane.isTaken = false;
+    host.isSlow = this.#options.clock.monotonicMs() - host.askedAtMs > slowMs;
     host.isAsking = false;
     this.#asking--;
     this.#proceed();

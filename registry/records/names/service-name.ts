@@ -11,7 +11,7 @@
 //
 // The domain may be left out where the name does not end with `query` or a datacenter. `:9090` may follow any name.
 
-import { defaultDomain, dnsLabel, quoted } from './dns-label.ts';
+import { defaultDomain, dnsLabel, labelOfService, quoted } from './dns-label.ts';
 
 /** As in DNS. */
 export const serviceNameCharsMax = 253;
@@ -57,6 +57,11 @@ export function formatServiceName({ id, portName, portNumber, service, tag }: Se
   const kind = id ? 'instance' : [...kinds, ...usualDomains].includes(service.toLowerCase()) && 'service';
   const labels = [id ?? (tag && dnsLabel(tag)), service, kind, portName && `${dnsLabel(portName)}.port`];
   return labels.filter(Boolean).join('.') + (portNumber ? `:${portNumber}` : '');
+}
+
+/** For a text that was read as `name`, although a service has this very text as its name. */
+export function misreadText(text: string, name: ServiceName): string {
+  return `${text} means a tag of ${name.service}; write the service ${text} as ${labelOfService(text)}`;
 }
 
 /** In lower case. Undefined unless the host name is below one of the domains. */

@@ -60,7 +60,7 @@ test('an invalid variable is an error that quotes nothing of it', (t) => {
     'http://ann:1#2@p',
   ])
     t.throws(() => chosen('https://chat.example', { HTTPS_PROXY }), {
-      message: 'HTTPS_PROXY is invalid: expected http[s]://[USER:PASSWORD@]HOST:PORT',
+      message: 'HTTPS_PROXY is invalid: expected a URL such as http://proxy.example:3128',
     });
 });
 

@@ -42,3 +42,15 @@ test('a client does not learn that a service has left which it could not see', (
 
   t.deepEqual(rcodesOf(zone, ['db.service']), [noName]);
 });
+
+test('a named port is empty after its last instance, whichever instances have left before', (t) => {
+  const other = '/rollcall/services/db/b';
+  const zone = new TestZone({
+    registry: { [key]: primary, [other]: { ...primary, ports: [{ name: 'admin', port: 9 }] } },
+  });
+
+  zone.delete(key);
+  zone.delete(other);
+
+  t.deepEqual(rcodesOf(zone, ['db.service.admin.port', 'db.service.other.port']), [noError, noName]);
+});

@@ -18,7 +18,7 @@ function following(...names: readonly string[]) {
     async lookup(host) {
       asked.push(host);
       askingMax = Math.max(askingMax, ++asking);
-      await new Promise<void>((resolve) => clock.after(1, resolve));
+      await new Promise<void>((resolve) => clock.after(host.startsWith('silent') ? 10_000 : 1, resolve));
       asking--;
       const answer = answers.get(host) ?? [];
       if (answer instanceof Error) throw answer;
@@ -99,4 +99,22 @@ test('a service with too many host names leaves room for another name of its dom
   hosts.follow(known);
   await clock.runFor(100);
   t.true(asked.includes(leaked.at(-1)!));
+});
+
+test('names whose server is silent leave a thread to the others, and a list waits only for its own names', async (t) => {
+  const { clock, answers, hosts, known, texts } = following('silent-1.example', 'silent-2.example', 'silent-3.example');
+  t.teardown(() => hosts.close());
+  hosts.follow(known);
+  await clock.runFor(45_000);
+  const names = Array.from({ length: 100 }, (_, at) => `db-${at}.example`);
+  for (const name of names) known.count(name, 1);
+  answers.set(names.at(-1), ['10.0.0.1']);
+  hosts.follow(known);
+
+  const wait = hosts.firstLookups(names.slice(-1));
+  await clock.runFor(3);
+
+  t.deepEqual([texts(names.at(-1)), texts(names.at(-2))], [['10.0.0.1'], undefined]);
+  t.true(await wait);
+  t.is(hosts.firstLookups(names.slice(-1)), undefined);
 });

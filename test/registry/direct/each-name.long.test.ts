@@ -1,5 +1,7 @@
 // A direct client gets each name by itself, and `doctor` names one that is refused. No name server can be reached here.
 
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import test from 'ava';
 import { holderRows, modeRow, putRows } from '../../access/acl/records.ts';
 import { eventually } from '../../harness/eventually.ts';
@@ -87,6 +89,42 @@ test("Traefik's list has aliases and services that have just left, and a limit o
   const ports = (count: number) => `?service=${Array.from({ length: count }, (_, at) => `w:${at + 1}`)}`;
   t.is(Object.keys((await (await traefik(site, ports(500))).json()).http.services).length, 500);
   t.regex(await (await traefik(site, ports(501))).text(), /more than 50000 instances/);
+});
+
+test('the next host has the addresses that its clients have got, also if their lookup fails', async (t) => {
+  const site = await startXdsSite(t);
+  const path = join(site.directory, 'host/host-clients.json');
+  await site.put('web', 'a', { address: 'localhost', port: 1 });
+  await serversOf(site);
+  await site.host.end('SIGTERM');
+  await site.put('web', 'a', { address: 'far.invalid', port: 1 });
+  writeFileSync(path, readFileSync(path, 'utf8').replace('"localhost"', '"far.invalid"'));
+
+  await site.startHost();
+
+  await eventually('the record', async () =>
+    (await (await fetch(`${site.api}/v1/catalog/service/web`)).text()).includes('far.invalid'),
+  );
+  t.deepEqual(await serversOf(site), { web: ['http://127.0.0.1:1'] });
+});
+
+test('under ACLs, a service that has left is empty in any spelling, and doctor names a client that may see nothing', async (t) => {
+  const site = await startXdsSite(t);
+  await site.put('Orders', 'a', { port: 1 });
+  await putRows(site.endpoint, [modeRow('enforce'), ...holderRows('shop', 'read service Orders', 'read node *')]);
+  await eventually('ACLs', async () => (await fetch(`${site.api}/v1/agent/self`)).status === 403);
+  const servers = async (query: string) =>
+    (await (await traefik(site, query, { 'x-consul-token': 'shop' })).json()).http.services.orders.loadBalancer.servers;
+  await eventually('the instance', async () => (await servers('')).length === 1);
+  await rawClient(t, site.xdsPort, { id: 'tokenless' }).subscribe(['orders']).accept();
+  await eventually('the finding', async () =>
+    /tokenless .* its token may not read/.test((await site.run('doctor')).stdout),
+  );
+
+  await site.must('del /rollcall/services/Orders/a');
+
+  await eventually('its end', async () => (await servers('')).length === 0);
+  t.deepEqual(await servers('?service=orders'), []);
 });
 
 test('doctor names the clients that are refused again and again', async (t) => {

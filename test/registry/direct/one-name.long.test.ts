@@ -99,6 +99,10 @@ test('a name that cannot be meant is refused with the cause, and a service with 
   t.regex(await refusalOf('resolve/geo.query.rollcall.internal'), /^400 .* is a prepared query/);
   t.regex(await refusalOf('resolve/orders.api'), /^400 .* write the service orders.api as orders-api/);
   for (const verb of ['resolve', 'wait']) t.regex((await site.must(`service ${verb} orders.api`)).stdout, /:7\n/);
+  t.regex((await site.must('service wait orders-api.service.consul')).stdout, /:7\n/);
+  const watch = spawnRollcall(t, ['service', 'resolve', 'orders.api', '--watch', `--endpoints=${site.endpoint}`]);
+  await eventually('the advice', () => watch.stderr.includes('as orders-api'));
+  t.is(watch.stdout, '');
   const [assignment] = assignmentsOf(await rawClient(t, site.xdsPort).subscribe(['web.service.example']).accept());
   t.deepEqual(assignment.endpoints, []);
   t.regex(

@@ -18,7 +18,7 @@ const rowsOf = (registry: Registry, name?: string) =>
 
 const sourcesOf = ({ hosts, resolver }: Registry) => ({
   resolver,
-  hosts: { addresses: (host: string) => hosts.get(host), firstLookup: () => undefined },
+  hosts: { addresses: (host: string) => hosts.get(host), firstLookups: () => undefined },
 });
 const listed = (registry: Registry) =>
   directList(sourcesOf(registry), registry.resolver.resolve({ service: 'web' }, false) as Known);
