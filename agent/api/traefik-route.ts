@@ -108,9 +108,10 @@ async function visibleServices(context: Context, registry: RegistryReader): Prom
   const catalog = await registry.current();
   // A forgotten token must not empty Traefik's configuration.
   callerOf(context).permit(toReadAny('service'), toReadAny('node'));
-  const { may } = callerOf(context).view();
+  const { isEnforced, may } = callerOf(context).view();
   const services = [...catalog.services(), ...catalog.departures.services()].map(({ label }) => label);
   const isVisible = (label: string): boolean =>
+    !isEnforced ||
     registeredNames(catalog, registry.resolver.serviceOf(label)).some((name) => may(toRead('service', name)));
   return [...services, ...catalog.routing.aliases.keys()].filter(isVisible).sort();
 }
