@@ -86,7 +86,10 @@ export function virtualOwner(sources: Sources, name: Name, labels: readonly stri
   if (meaning !== undefined && !hasPort(meaning)) return plainOwner(twinOf(sources, name, labels));
   if (meaning !== undefined) return ownerOf(() => virtual.addressOf(meaning, registry.mayWait));
   // Names above others, and those in the form of RFC 2782, exist without an address.
-  return twinOf(sources, name, labels) && emptyOwner(undefined);
+  const twin = twinOf(sources, name, labels);
+  // No client keeps the instances of a virtual name.
+  registry.hasDeparted = false;
+  return twin && emptyOwner(undefined);
 }
 
 /** A service may be called `query` or `instance` too. Its tags count if these find nothing. */
