@@ -85,7 +85,7 @@ async function apt(t: Scope, repository: string, architecture = 'amd64'): Promis
 async function dnfMachine(t: Scope) {
   const machine = new RpmRoot(t);
   const provided = 'libc.so.6(GLIBC_2.34)(64bit) libgcc_s.so.1()(64bit) coreutils /bin/sh';
-  const programs = '/usr/bin/cmp /usr/bin/getent /usr/sbin/groupadd /usr/sbin/useradd';
+  const programs = '/usr/bin/cmp /usr/bin/getent /usr/bin/grep /usr/sbin/groupadd /usr/sbin/useradd';
   const fields = 'Name: system\nVersion: 1\nRelease: 1\nSummary: -\nLicense: -\nBuildArch: noarch';
   machine.write('system.spec', `${fields}\nProvides: ${provided} ${programs}\n%description\n%files\n`);
   mkdirSync(machine.at('etc/yum.repos.d'), { recursive: true });

@@ -117,7 +117,10 @@ export async function observeCommands(site: RollingSite, bin: string): Promise<s
     'service history job-gone',
   ];
   const outputs = await Promise.all(commands.map((line) => site.admin(bin, ...line.split(' '), '-w', 'json')));
-  return commands.flatMap((line, i) => linesOf(JSON.parse(outputs[i]!), line));
+  const answers = outputs.map((text) => JSON.parse(text));
+  // Our own lookups make job-gone a service with callers, whose row comes and goes with the hosts' reports.
+  answers[1] = answers[1].filter(({ service }) => service !== 'job-gone');
+  return commands.flatMap((line, i) => linesOf(answers[i], line));
 }
 
 export function lostFrom(before: readonly string[], after: readonly string[]): string[] {

@@ -59,7 +59,7 @@ test('a drained node stays drained until --undo, and a dead one is listed as fai
   t.like(await host.json('/v1/health/state/critical'), [{ CheckID: 'serfHealth', Node: 'b' }]);
   t.like(await host.json('/v1/catalog/nodes'), [{ Node: 'a' }, { Node: 'b' }]);
   t.is((await host.json('/v1/catalog/service/web')).length, 2);
-  t.deepEqual([await host.json('/v1/health/service/web?passing'), await host.ports()], [[], 'ENOTFOUND']);
+  t.deepEqual([await host.json('/v1/health/service/web?passing'), await host.ports()], [[], 'ENODATA']);
   const index = (await host.api('/v1/health/service/web')).headers.get('x-consul-index');
   const forgotten = host.json(`/v1/health/service/web?index=${index}`);
   await ok('node forget b');
