@@ -85,10 +85,10 @@ async function eachInSlices<Item, Result>(
   const results: Promise<Result>[] = [];
   let [endMs, hasFailed] = [clock.monotonicMs() + sliceMs, false];
   for (const item of items) {
+    const isSliceOver = clock.monotonicMs() > endMs;
     // Even without a pause, this lets the work on earlier items advance, so that it counts for this slice.
-    await (clock.monotonicMs() > endMs
-      ? sleep(clock, 0).then(() => (endMs = clock.monotonicMs() + sliceMs))
-      : undefined);
+    await (isSliceOver && sleep(clock, 0));
+    if (isSliceOver) endMs = clock.monotonicMs() + sliceMs;
     if (hasFailed) break;
     results.push(work(item));
     results.at(-1)!.catch(() => (hasFailed = true));

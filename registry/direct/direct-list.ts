@@ -41,7 +41,7 @@ export function resolveDirect({ hosts, resolver }: ListSources, query: Query, ma
   return blockedBy([{ cause: 'unresolved', datacenter: undefined, problem: names[0] }], false);
 }
 
-/** `subset`: clients with the same `variant` on one host get the same `count` instances of a larger service. */
+/** Clients with the same `variant` on one host get the same `count` instances of a larger service. */
 export function directList(
   sources: ListSources,
   resolution: Known,
