@@ -98,7 +98,9 @@ withEtcdAndDig('a lease that ends takes its instance out of the answers', async 
   await etcdctl(etcd.endpoint, 'put', `--lease=${lease}`, '/rollcall/services/web/x', '127.0.0.1:9999');
   await eventually('x is found', async () => (await short(port, `web.service.${domain}`)).length === 1);
   await etcdctl(etcd.endpoint, 'lease', 'revoke', lease);
-  await eventually('the name is gone', async () => (await dig(port, `web.service.${domain}`)).includes('NXDOMAIN'));
+  await eventually('the name is empty', async () =>
+    /NOERROR.*ANSWER: 0/s.test(await dig(port, `web.service.${domain}`)),
+  );
   t.pass();
 });
 

@@ -12,6 +12,9 @@ import { execute, memoryDirectory, spawnProgram, startRollcall } from '../../har
 import { withTools } from '../../harness/tools.ts';
 import { startHost, startWeb } from '../../registry/sites/real-sites.ts';
 
+/** The name is empty if this process has seen the tag go, and unknown otherwise. */
+const noInstance = /^(ENODATA|ENOTFOUND)$/;
+
 async function joinedHost(t, core, node: string, files: Record<string, object>, ...flags: string[]) {
   const [config, data] = [memoryDirectory(t), memoryDirectory(t)];
   for (const [name, content] of Object.entries(files)) writeFileSync(join(config, name), JSON.stringify(content));
@@ -73,14 +76,14 @@ test('after a restart, an instance lacks its tag until the check has passed agai
   const [core] = await foundCluster(t, 1);
   const files = { 'db.json': { service: 'db', id: 'db', port: 5432, checks: [{ ttl: '1h', tag: 'primary' }] } };
   const host = await joinedHost(t, core, 'a', files);
-  const primaryIs = (ports) => eventually(ports, async () => (await host.ports('primary.db.service')) === ports);
+  const primaryIs = (ports) => eventually(`${ports}`, async () => ports.test(await host.ports('primary.db.service')));
   await core.run('service', 'wait', 'db');
   for (const signal of ['SIGKILL', 'SIGTERM'] as const) {
     t.true((await host.api('/v1/agent/check/pass/service:db:ttl', {})).ok);
-    await primaryIs('5432');
+    await primaryIs(/^5432$/);
     await host.running.end(signal);
     host.running = await startRollcall(t, host.args);
-    await primaryIs('ENOTFOUND');
+    await primaryIs(noInstance);
     t.is(await host.ports('db.service'), '5432');
   }
 });
@@ -100,7 +103,7 @@ test('nor does it get the tag from the saved registry, if the host restarts whil
     host.args.filter((flag) => !flag.startsWith('--advertise')),
   );
   await eventually('the saved copy', async () => (await host.ports('db.service')) === '5432');
-  t.is(await host.ports('primary.db.service'), 'ENOTFOUND');
+  t.regex(await host.ports('primary.db.service'), noInstance);
 });
 
 test('a warning of the node keeps its instances, unless the policy says otherwise', async (t) => {
