@@ -12,7 +12,10 @@ import { reaches, startXdsSite, type XdsSite } from '../../proxy/xds/xds-site.ts
 const traefik = (site: XdsSite, query = '', headers = {}) =>
   fetch(`${site.api}/v1/rollcall/traefik${query}`, { headers: { 'user-agent': 'Go-http-client/1.1', ...headers } });
 const serversOf = async (site: XdsSite) => {
-  const services = Object.entries((await (await traefik(site)).json()).http.services);
+  // A host that has just started fails until it has read the registry.
+  const services = await eventually('a list', async () =>
+    Object.entries((await (await traefik(site)).json()).http.services),
+  );
   return Object.fromEntries(
     services.map(([name, { loadBalancer }]) => [name, loadBalancer.servers.map(({ url }) => url)]),
   );
