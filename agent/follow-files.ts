@@ -2,7 +2,7 @@
 
 import type { HostAcls } from '../access/acl/host-acls.ts';
 import type { ClusterClient } from '../common/client/cluster-client.ts';
-import type { Closers } from '../common/runtime/closers.ts';
+import { close } from '../common/runtime/close.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
 import type { ProblemList } from '../registry/records/nodes/problem-list.ts';
 import type { AgentSettings } from './agent-settings.ts';
@@ -15,7 +15,7 @@ interface FileParts extends RoleEnvironment, Pick<AgentSettings, 'httpPlaces'> {
   readonly values: { readonly configDir: string };
   readonly acls: HostAcls | undefined;
   readonly client: ClusterClient;
-  readonly closers: Closers;
+  readonly closers: AsyncDisposableStack;
   readonly data: DataDirectory;
   readonly problems: ProblemList;
 }
@@ -49,7 +49,7 @@ export async function followFiles(
     },
     ...(opened.agent.services().length + last.size === 0 ? {} : { earlier: last.keys() }),
   });
-  closers.own(directory);
+  closers.adopt(directory, close);
   opened.agent.reload = async () => {
     const failure = await directory.reload();
     return failure === undefined ? opened.agent.files.errors : [failure];

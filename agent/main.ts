@@ -18,7 +18,7 @@ import { systemAddresses } from '../common/host/system-lookup.ts';
 import { ownCertificateEndMs } from '../common/metrics/certificate-metrics.ts';
 import { memoryInUse } from '../common/metrics/process-metrics.ts';
 import { urlOf } from '../common/port/serve/client-port.ts';
-import { Closers } from '../common/runtime/closers.ts';
+import { close } from '../common/runtime/close.ts';
 import { realDisk } from '../common/runtime/disk/real-disk.ts';
 import { collectGarbage } from '../common/runtime/process/collect-garbage.ts';
 import type { RoleEnvironment, RunningRole, StopSignal } from '../common/runtime/role.ts';
@@ -72,7 +72,7 @@ interface Setup
   readonly sockets: OpenSockets;
   readonly joined: JoinedAccess | undefined;
   readonly intentions: HostIntentions | undefined;
-  readonly closers: Closers;
+  readonly closers: AsyncDisposableStack;
   readonly pace: Pace;
   readonly problems: ProblemList;
   readonly onLease: ((leaseId: bigint | undefined) => void) | undefined;
@@ -80,23 +80,27 @@ interface Setup
 
 /** Starts the role in a process of its own. */
 export function start(values: AgentValues, environment: RoleEnvironment): Promise<RunningRole> {
-  const roles = [(closers: Closers) => prepare(values, environment, closers)];
+  const roles = [(closers: AsyncDisposableStack) => prepare(values, environment, closers)];
   // The agent's `--drop-expired` is about the services that it registers, not those that it reads.
   return startRoles({ ...environment, values: { ...registryDefaults, ...values, dropExpired: false }, roles });
 }
 
-export async function prepare(values: AgentValues, environment: RoleEnvironment, last: Closers): Promise<PreparedRole> {
+export async function prepare(
+  values: AgentValues,
+  environment: RoleEnvironment,
+  last: AsyncDisposableStack,
+): Promise<PreparedRole> {
   const settings = readSettings(values, environment);
-  last.own(settings.tokens);
+  last.adopt(settings.tokens, close);
   const data = await openDataDirectory(values.dataDir, settings.identity, { ...environment, disk: realDisk });
-  last.own(data.files);
+  last.adopt(data.files, close);
   const machine = {
     node: settings.identity.node,
     home: data.home ?? '',
     macs: hardwareAddresses(),
     addresses: () => [...hostNetwork.addresses(), hostname()],
   };
-  const past = data.files && last.own(await MachineMemory.open(data.files, machine, environment));
+  const past = data.files && last.adopt(await MachineMemory.open(data.files, machine, environment), close);
   const id = settings.details.id ?? (await savedNodeId(data.files, settings.identity.node));
   const details = { ...settings.details, ...(id !== undefined && { id }) };
   const sockets = new OpenSockets();
@@ -121,7 +125,7 @@ export async function prepare(values: AgentValues, environment: RoleEnvironment,
         joined,
         intentions,
         registry: new RegistryReader(registry, environment.clock),
-        closers: new Closers(),
+        closers: new AsyncDisposableStack(),
         pace: registry.pace,
         problems: registry.status.problems,
         onLease: registry.status.offerLease(values.leaseTtl),
@@ -138,18 +142,18 @@ async function serve(setup: Setup): Promise<RunningRole> {
   try {
     const listeners: HttpListener[] = [];
     for (const { flag, ...place } of httpPlaces) {
-      listeners.push(closers.own(await listenHttp(place, flag, setup, httpPlaces.length)));
+      listeners.push(closers.adopt(await listenHttp(place, flag, setup, httpPlaces.length), close));
     }
     const opened = openServices(setup, listeners.find(({ address }) => address.path === undefined) ?? listeners[0]!);
     opened.agent.publisher.onRecords = (records) => setup.registry.setOwn(records);
     // The agent has no records yet, but the registry must know that it exists.
     setup.registry.setOwn(new Map());
-    if (setup.acls) closers.add(setup.acls.rules.onReport((report) => opened.agent.publisher.setAcls(report)));
+    if (setup.acls) closers.defer(setup.acls.rules.onReport((report) => opened.agent.publisher.setAcls(report)));
     let stopping: Promise<void> | undefined;
     let api: ReturnType<typeof serveApi> | undefined;
     const stopServices = (handsOver: boolean): Promise<void> =>
       (stopping ??= Promise.all([opened.stop({ handsOver }), handsOver || api?.leave()]).then(() => {}));
-    closers.add(() => stopServices(expectsRestart() && values.dataDir !== '' && !values.leaveOnTerminate));
+    closers.defer(() => stopServices(expectsRestart() && values.dataDir !== '' && !values.leaveOnTerminate));
     await setup.acls?.logins.start();
     const protection = values.configDir === '' ? undefined : filesProtection(setup);
     api = serveApi({
@@ -161,12 +165,12 @@ async function serve(setup: Setup): Promise<RunningRole> {
       lookUpHost,
       deregister: () => stopServices(false),
     });
-    closers.add(() => api.close({ hasSuccessor: expectsRestart() && listeners.every(({ isKept }) => isKept) }));
+    closers.defer(() => api.close({ hasSuccessor: expectsRestart() && listeners.every(({ isKept }) => isKept) }));
     if (protection) await followFiles(setup, opened, protection);
     // With other roles, startRoles does it when the last has started.
     if (!setup.isStarting()) await collectGarbage();
     api.serve();
-    const { accepted, refused } = closers.own(checkDatacenter(setup.client, setup.datacenter, setup));
+    const { accepted, refused } = closers.adopt(checkDatacenter(setup.client, setup.datacenter, setup), close);
     await publish(setup, opened, accepted);
     startReports(setup, opened);
     if (setup.upstream !== undefined && setup.details.id === undefined) keepFormerId(setup, opened);
@@ -177,14 +181,14 @@ async function serve(setup: Setup): Promise<RunningRole> {
       failed: refused,
       stop(signal) {
         stopSignal = signal;
-        return closers.close();
+        return closers.disposeAsync();
       },
       reload: async () => void (await opened.agent.reload()),
     };
   } catch (error) {
     // As for a restart: what the last process has registered stays.
     stopSignal = 'SIGTERM';
-    await closers.close();
+    await closers.disposeAsync();
     throw error;
   }
 }
@@ -199,7 +203,7 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
     identity.address === undefined
       ? followHostAddress({ client, sockets, network: hostNetwork, clock, random, log, selector, flag: '--advertise' })
       : chosenAddress(identity.address);
-  closers.own(hostAddress);
+  closers.adopt(hostAddress, close);
   const late = new LateProbes(clock, log);
   const gate = new ProbeGate({ clock, onLate: (lateMs) => late.note(lateMs) });
   registerProbeMetrics(metrics, { gate, late });
@@ -275,7 +279,7 @@ async function publish(setup: Setup, opened: OpenedAgent, accepted: Promise<void
   let hasSources = false;
   const expected = () => (hasSources ? opened.agent.publisher.expectedServices() : undefined);
   registry.include(opened.begin(containers, accepted).written, expected);
-  closers.own(await containers);
+  closers.adopt(await containers, close);
   hasSources = true;
 }
 
@@ -283,13 +287,13 @@ function keepFormerId(setup: Setup, { agent }: OpenedAgent): void {
   const { client, closers, data, identity } = setup;
   const onId = (id: string): void => agent.publisher.setNodeId(id);
   const task = lookForFormerId({ ...setup, service: client, node: identity.node, files: data.files, onId });
-  closers.add(() => void task.stop());
+  closers.defer(() => void task.stop());
 }
 
 /** What only informs others: webhooks, and the warnings of a wrong clock and of unreachable sockets. */
 function startReports(setup: Setup, { agent, hostAddress }: OpenedAgent): void {
   const { client, closers, data, hooks, identity, values } = setup;
-  closers.add(
+  closers.defer(
     startWebhooks(hooks, { ...setup, service: client, node: identity.node, store: data.deliveries, post: postJson }),
   );
   const listening = watchListeners({
@@ -300,9 +304,9 @@ function startReports(setup: Setup, { agent, hostAddress }: OpenedAgent): void {
     listeners: readListeners,
     onResult: (problems) => agent.problems.set('listeners', problems),
   });
-  closers.add(() => void listening.stop());
+  closers.defer(() => void listening.stop());
   const tls = readClientTls(values);
-  closers.add(
+  closers.defer(
     watchClock({
       ...setup,
       aheadMs: setup.joined?.clockAheadMs,

@@ -1,6 +1,6 @@
-// The last step of `npm run build`: bundles several hundred compiled modules, and the libraries
-// that they use, into the few files that bin/rollcall runs. Node finds, reads and links each module
-// separately, which used to take half of the time until a node answered. Stack traces have the names
+// `npm run build`: bundles several hundred modules, and the libraries
+// that they use, into the few files that bin/rollcall runs. From its sources, a host takes twice as long
+// to start, and 30 MB more memory. Stack traces have the names
 // of the sources, and with NODE_OPTIONS=--enable-source-maps their lines too.
 
 import { copyFileSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,21 +9,21 @@ import { type BuildOptions, build, type Plugin } from 'esbuild';
 import { lateLibraries } from '../common/runtime/late-libraries.ts';
 import { sourceCommit } from './source-commit.ts';
 
-const compiled = join(import.meta.dirname, '..');
-const program = join(compiled, 'program');
+const root = join(import.meta.dirname, '..');
+const program = join(root, 'dist/program');
 /** The folder of the dashboard's page, next to the program. */
 const page = 'ui';
 /** Threads and the watchdog of a job are started by file name, next to the module that starts them. */
 const threads = [
-  'server/storage/wal/log-worker.js',
-  'server/auth/password-worker.js',
-  'server/join/keeper-worker.js',
-  'dns/threads/answering-thread.js',
-  'common/job/job-watchdog.js',
+  'server/storage/wal/log-worker.ts',
+  'server/auth/password-worker.ts',
+  'server/join/keeper-worker.ts',
+  'dns/threads/answering-thread.ts',
+  'common/job/job-watchdog.ts',
 ];
 
 /** Loaded by file name too, with `require`, when they are needed. */
-const lateModules = ['agent/definitions/hcl-library.cjs', 'proxy/http/llhttp-code.cjs'];
+const lateModules = ['agent/definitions/hcl-library.cts', 'proxy/http/llhttp-code.cts'];
 
 /**
  * Native code is loaded from its own package. `debug` uses supports-color if it is installed, which
@@ -49,8 +49,8 @@ const lazyExports: Plugin = {
 
 const programOptions = {
   entryPoints: [
-    { in: join(compiled, 'bin/entry.js'), out: 'main' },
-    ...threads.map((path) => ({ in: join(compiled, path), out: basename(path, '.js') })),
+    { in: join(root, 'bin/entry.ts'), out: 'main' },
+    ...threads.map((path) => ({ in: join(root, path), out: basename(path, '.ts') })),
   ],
   entryNames: '[name]',
   outdir: program,
@@ -64,7 +64,7 @@ const programOptions = {
   lineLimit: 120,
   // Two of koa's libraries bring a version of this table each.
   alias: { 'mime-db': 'mime-db' },
-  absWorkingDir: join(compiled, '..'),
+  absWorkingDir: root,
   sourcemap: true,
   sourcesContent: false,
   external: ['rocksdb', ...unbundled],
@@ -75,7 +75,7 @@ const programOptions = {
 
 const lateOptions = {
   ...programOptions,
-  entryPoints: lateModules.map((path) => join(compiled, path)),
+  entryPoints: lateModules.map((path) => join(root, path)),
   format: 'cjs',
   outExtension: { '.js': '.cjs' },
   splitting: false,
@@ -85,7 +85,7 @@ const lateOptions = {
 /** Shared files would bring these processes the code of all roles. They read no file that needs a late library. */
 const privilegedOptions = {
   ...programOptions,
-  entryPoints: [join(compiled, 'bin/privileged.js')],
+  entryPoints: [join(root, 'bin/privileged.ts')],
   splitting: false,
   external: [...unbundled, ...Object.keys(lateLibraries)],
 } satisfies BuildOptions;
@@ -100,7 +100,7 @@ export async function programFiles(
   options: Pick<BuildOptions, 'external' | 'plugins' | 'sourcemap'> = {},
 ): Promise<readonly ProgramFile[]> {
   const define = {
-    bundledCommit: JSON.stringify(sourceCommit(join(compiled, '..'))),
+    bundledCommit: JSON.stringify(sourceCommit(root)),
     // Otherwise winston loads a library of colors for its own debugging.
     'process.env.NODE_ENV': JSON.stringify('production'),
   };
@@ -134,7 +134,7 @@ const pageNotice =
 
 /** The dashboard's page. dashboard/page-files.ts knows its files. */
 async function bundlePage(): Promise<void> {
-  const sources = join(compiled, '..', 'ui');
+  const sources = join(root, 'ui');
   await build({
     entryPoints: ['main.tsx', 'style/page.css'].map((path) => ({ in: join(sources, path), out: 'page' })),
     outdir: join(program, page),
@@ -146,8 +146,6 @@ async function bundlePage(): Promise<void> {
     format: 'esm',
     platform: 'browser',
     target: 'es2022',
-    jsx: 'automatic',
-    jsxImportSource: 'preact',
     // The libraries have no such comment of their own, or one that only names another file.
     legalComments: 'none',
     footer: { js: pageNotice },
@@ -156,7 +154,7 @@ async function bundlePage(): Promise<void> {
   for (const name of ['index.html', 'icon.svg']) copyFileSync(join(sources, name), join(program, page, name));
 }
 
-if (process.argv[1] === import.meta.filename) {
+if (import.meta.main) {
   await bundleProgram();
   await bundlePage();
 }

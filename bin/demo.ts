@@ -15,7 +15,7 @@ import { printableText } from '../common/printable-text.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { probeTcp } from './dev-ports.ts';
 
-const rollcall = join(import.meta.dirname, '..', '..', 'bin', 'rollcall');
+const rollcall = join(import.meta.dirname, '..', 'bin', 'rollcall');
 const stepWithinMs = 20_000;
 const name = '_web._tcp.service.rollcall.internal';
 
@@ -72,7 +72,6 @@ async function until(what: string, condition: () => boolean | Promise<boolean>):
 }
 
 async function instances(dnsPort: number): Promise<{ name: string; port: number }[]> {
-  // A new one each time: in Node.js 20.19.0, it has a cache.
   const resolver = new Resolver({ timeout: 1_000, tries: 2 });
   resolver.setServers([`127.0.0.1:${dnsPort}`]);
   const records = await resolver.resolveSrv(name).catch(() => []);

@@ -9,7 +9,6 @@ import * as agent from '../agent/main.ts';
 import type { Origin } from '../common/config/assignment.ts';
 import { selectAddress } from '../common/host/address-selector.ts';
 import { interfaceAddresses } from '../common/host/host-network.ts';
-import type { Closers } from '../common/runtime/closers.ts';
 import {
   type DnsNeighbor,
   type RoleEnvironment,
@@ -47,7 +46,7 @@ interface Part {
 
 interface ProcessParts {
   /** What is closed after all parts have stopped. */
-  readonly last: Closers;
+  readonly last: AsyncDisposableStack;
   readonly handover: Handover | undefined;
 }
 
@@ -146,7 +145,7 @@ export async function start(
   const values = { ...given, ...joined?.settings };
   // The agent, which has the dashboard, starts before the responder.
   let neighbor: DnsNeighbor | undefined;
-  const roles = partsOf(values).map((name) => async (last: Closers): Promise<PreparedRole> => {
+  const roles = partsOf(values).map((name) => async (last: AsyncDisposableStack): Promise<PreparedRole> => {
     const fail = (error: unknown): never => {
       throw reworded(name, error);
     };

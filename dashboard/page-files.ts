@@ -28,8 +28,8 @@ export interface PageFile {
   readonly etag: string;
 }
 
-/** Where the bundled program has them, and where compiled modules find those of the bundle. */
-const directories = [join(import.meta.dirname, 'ui'), join(import.meta.dirname, '..', '..', 'program', 'ui')];
+/** Where the bundled program has them, and where the sources find those of the bundle. */
+const directories = [join(import.meta.dirname, 'ui'), join(import.meta.dirname, '../dist/program/ui')];
 
 export class PageFiles {
   readonly #files = new Map<PageFileName, Promise<PageFile>>();

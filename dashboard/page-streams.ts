@@ -3,7 +3,6 @@
 // page that reads slowly: it gets the sum of what it missed, once it has read the last update.
 
 import type { ServerResponse } from 'node:http';
-import { cached } from '../common/runtime/cached.ts';
 import type { Clock, Timer } from '../common/runtime/clock.ts';
 import { pulseMs } from './messages.ts';
 
@@ -140,7 +139,7 @@ export class PageStreams {
 
   /** `texts`: those of this round, by the change from which they start. */
   #send(page: Page, texts: Map<number, string> = new Map()): void {
-    const text = cached(texts, page.seen, () => event('update', this.#source.updateSince(page.seen)));
+    const text = texts.getOrInsertComputed(page.seen, () => event('update', this.#source.updateSince(page.seen)));
     page.seen = this.#source.change;
     page.isFull = !page.response.write(text);
   }

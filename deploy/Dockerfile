@@ -18,7 +18,7 @@ COPY ui ui
 COPY bin bin
 COPY deploy deploy
 COPY test test
-RUN npm ci && npm prune --omit=dev --ignore-scripts && rm -rf dist/test
+RUN npm ci && npm prune --omit=dev --ignore-scripts
 
 # The product: no compiler, no root.
 FROM node:26-bookworm-slim

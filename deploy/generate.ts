@@ -216,7 +216,7 @@ WantedBy=multi-user.target
 ${name === 'server' ? 'Also=rollcall-backup.timer\n' : ''}`;
 }
 
-if (process.argv[1] === import.meta.filename) {
+if (import.meta.main) {
   const files = [...(await deployFiles()), ...(await referencePages()), await metricsPage()];
   if (hasHelm()) files.push(...kubernetesManifests());
   else console.error('helm is not installed, so the manifests in deploy/kubernetes stay as they are');

@@ -4,7 +4,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import type { GeneratedFile } from './reference.ts';
 
-const chart = join(import.meta.dirname, '../../deploy/helm/rollcall');
+const chart = join(import.meta.dirname, '../deploy/helm/rollcall');
 const namespace = 'rollcall';
 
 interface Manifest {

@@ -19,7 +19,6 @@ import {
 import { options as runOptions } from '../agent/run-options.ts';
 import { clientOptions } from '../common/config/client-options.ts';
 import { markdownTable } from '../common/config/option-text.ts';
-import { grouped } from '../common/runtime/grouped.ts';
 import type { RecordKind } from '../registry/records/declaration.ts';
 import { recordKinds } from '../registry/records/record-kinds.ts';
 import { metricTables } from './metrics-reference.ts';
@@ -31,7 +30,7 @@ export interface GeneratedFile {
   readonly text: string;
 }
 
-const root = join(import.meta.dirname, '..', '..');
+const root = join(import.meta.dirname, '..');
 
 export async function referencePages(): Promise<GeneratedFile[]> {
   const keys = new Map([
@@ -93,7 +92,7 @@ function kindTable(kinds: readonly RecordKind[]): string {
 }
 
 function groupTable(title: string, kinds: readonly RecordKind[], groupOf: (kind: RecordKind) => string): string {
-  const rows = [...grouped(kinds, groupOf)].map(([group, own]) => {
+  const rows = [...Map.groupBy(kinds, groupOf)].map(([group, own]) => {
     const keys = own.map(({ prefix, rest }) => `\`${prefix}${rest}\``);
     return `| ${group} | ${keys.sort().join(', ')} |\n`;
   });

@@ -92,9 +92,9 @@ Then begin the next version: add "## NEXT (unreleased)" at the top of ${changelo
 and set lastRelease in test/harness/releases.ts to the commit of v${version}.`;
 }
 
-if (process.argv[1] === import.meta.filename) {
+if (import.meta.main) {
   try {
-    release(process.argv[2] ?? '', join(import.meta.dirname, '../..'));
+    release(process.argv[2] ?? '', join(import.meta.dirname, '..'));
   } catch (error) {
     console.error(`release: ${(error as Error).message}`);
     process.exitCode = 1;

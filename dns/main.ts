@@ -5,6 +5,7 @@
 
 import { isIPv4 } from 'node:net';
 import { availableParallelism, hostname } from 'node:os';
+import { performance } from 'node:perf_hooks';
 import { formatHostPort, isLoopback } from '../common/config/host-port.ts';
 import { hostNetwork } from '../common/host/host-network.ts';
 import { lookUpHost } from '../common/host/look-up-host.ts';

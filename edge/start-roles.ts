@@ -16,7 +16,7 @@ import { MetricsRegistry } from '../common/metrics/metrics.ts';
 import { memoryInUse, registerProcessMetrics } from '../common/metrics/process-metrics.ts';
 import { registerTaskMetrics } from '../common/metrics/task-metrics.ts';
 import { processDescriptors } from '../common/port/listener/descriptor-limit.ts';
-import { Closers } from '../common/runtime/closers.ts';
+import { close } from '../common/runtime/close.ts';
 import { readBootId } from '../common/runtime/disk/boot-id.ts';
 import { claimHostDirectory } from '../common/runtime/disk/data-format.ts';
 import { realDisk } from '../common/runtime/disk/real-disk.ts';
@@ -56,7 +56,7 @@ const upstreamMembersMs = 3_600_000;
 export interface EdgeProcess extends RoleEnvironment {
   readonly values: RoleClientValues & RegistryValues & Partial<AclValues>;
   /** In the order in which they start and stop. What they add to `closers` is closed last. */
-  readonly roles: readonly ((closers: Closers) => PreparedRole | Promise<PreparedRole>)[];
+  readonly roles: readonly ((closers: AsyncDisposableStack) => PreparedRole | Promise<PreparedRole>)[];
   /** For a host that has joined: keeps its certificate and its rights up to date. */
   readonly joined?: JoinedProcess | undefined;
   /** Only a process with a DNS responder and a proxy can have one. */
@@ -86,12 +86,12 @@ export async function startRoles({
   ...options
 }: EdgeProcess): Promise<RunningRole> {
   const { clock, log, values } = options;
-  const closers = new Closers();
+  const closers = new AsyncDisposableStack();
   const running: RunningRole[] = [];
   let acls: HostAcls | undefined;
   const stop = async (signal?: StopSignal): Promise<void> => {
     for (const role of running) await role.stop(signal);
-    await closers.close();
+    await closers.disposeAsync();
   };
   try {
     if (values.dataDir !== '') await claimHostDirectory(values.dataDir, log);
@@ -108,7 +108,10 @@ export async function startRoles({
         readRoutes,
       },
     };
-    const virtual = closers.own(range && (await VirtualAddresses.open({ ...options, ...files, dnsPlace, range })));
+    const virtual = closers.adopt(
+      range && (await VirtualAddresses.open({ ...options, ...files, dnsPlace, range })),
+      close,
+    );
     const prepared: PreparedRole[] = [];
     for (const prepare of roles) prepared.push(await prepare(closers));
     const news = new MemberNews();
@@ -117,24 +120,25 @@ export async function startRoles({
       { news, ...joined?.clientOptions },
       ...prepared.map((role) => role.clientOptions),
     );
-    const own = closers.own(createRoleClient(values, options, clientOptions));
+    const own = closers.adopt(createRoleClient(values, options, clientOptions), close);
     const needsSecond = prepared.length > 1 && prepared.some((role) => role.forwardsCalls === true);
     const upstream = needsSecond
-      ? closers.own(
+      ? closers.adopt(
           createRoleClient(
             values,
             { ...options, log: log.child({ role: 'proxy' }) },
             upstreamOptions(clientOptions, own),
           ),
+          close,
         )
       : own;
-    const guarded = withFormatGuard(closers.own(joined)?.over(own) ?? own, { ...options, prefix });
+    const guarded = withFormatGuard(closers.adopt(joined, close)?.over(own) ?? own, { ...options, prefix });
     const { reporter } = prepared[0]!;
     const usesRegistry = prepared.some((role) => role.usesRegistry ?? true);
     // A proxy enforces none, but its metrics and its status name services.
     const enforcesAcls = prepared.some((role) => role.enforcesAcls);
     if (enforcesAcls || usesRegistry) {
-      acls = closers.own(
+      acls = closers.adopt(
         new HostAcls({
           ...options,
           reporter,
@@ -146,26 +150,27 @@ export async function startRoles({
           reportsUse: enforcesAcls,
           forwardsToConsul: prepared.some((role) => role.forwardsToConsul),
         }),
+        close,
       );
       await acls.rules.start();
     }
     const client = enforcesAcls ? acls!.rules.before(guarded) : guarded;
     const access: AccessTo = (it) => remoteAccess(it, { directory: values.datacenterDir, readFile: readUserText });
     const probes: RawProbes = { reach: probePort, failsCheck: (address, check) => failsCheck(address, check, clock) };
-    const registry = closers.own(new HostRegistry({ ...options, reporter, service: client, access, probes }));
+    const registry = closers.adopt(new HostRegistry({ ...options, reporter, service: client, access, probes }), close);
     const keptRecord = await registry.directClients.recall({ disk: realDisk, bootId: readBootId() });
     if (keptRecord !== undefined) registry.status.inheritRecord(keptRecord)();
     if (virtual) virtual.standingOf = (name) => standingOf(registry, name);
-    const intentions = closers.own(await openIntentions?.(client, registry));
+    const intentions = closers.adopt(await openIntentions?.(client, registry), close);
     const metrics = new MetricsRegistry();
     if (acls) metrics.audience = audienceOf(acls, () => registry.home.catalog);
     if (usesRegistry) registerRegistryMetrics(metrics, registry.home);
     if (usesRegistry) registerSiteMetrics(metrics, registry.resolver);
     registerVacancyMetric(metrics, () => registry.vacant);
     registerHealthMetrics(metrics, () => registry.healthCounts());
-    closers.add(registerProcessMetrics(metrics, clock));
+    closers.defer(registerProcessMetrics(metrics, clock));
     registerTaskMetrics(metrics, options);
-    closers.add(options.limitList?.add(processDescriptors) ?? (() => {}));
+    closers.defer(options.limitList?.add(processDescriptors) ?? (() => {}));
     registerLimitMetric(metrics, options);
     const isStarting = (): boolean => prepared.length > 1 && running.length < prepared.length;
     const parts = {
@@ -189,7 +194,7 @@ export async function startRoles({
       registry.campaign();
       registry.reportUsage();
       const isKeeper = (): boolean => registry.isKeeper;
-      closers.own(new MemberAnnouncements({ ...options, service: client, prefix, news, isKeeper }));
+      closers.adopt(new MemberAnnouncements({ ...options, service: client, prefix, news, isKeeper }), close);
     }
   } catch (error) {
     // As for a restart: what the last process has registered stays.

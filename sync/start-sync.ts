@@ -17,7 +17,7 @@ import { BrowserPolicy } from '../common/port/routes/browser-policy.ts';
 import type { ListenAddress } from '../common/port/serve/client-port.ts';
 import { openOperationsPort } from '../common/port/serve/operations-port.ts';
 import type { Timer } from '../common/runtime/clock.ts';
-import { Closers } from '../common/runtime/closers.ts';
+import { close } from '../common/runtime/close.ts';
 import { collectGarbage } from '../common/runtime/process/collect-garbage.ts';
 import { type RoleEnvironment, type RunningRole, UsageError } from '../common/runtime/role.ts';
 import { productVersion } from '../common/version.ts';
@@ -48,27 +48,29 @@ export async function startSync(
 ): Promise<RunningRole> {
   const { clock, log } = environment;
   const node = syncNode(values.clusterName);
-  const closers = new Closers();
+  const closers = new AsyncDisposableStack();
   let copy: SyncCopy | undefined;
   try {
     const metrics = new MetricsRegistry();
     registerSyncMetrics(metrics, values.clusterName, () => copy);
-    closers.add(registerProcessMetrics(metrics, clock));
+    closers.defer(registerProcessMetrics(metrics, clock));
     registerTaskMetrics(metrics, environment);
     let joined: JoinedHost | undefined;
     const notReady = (): string | undefined => (copy ? (joined?.refusal ?? copy.notReady) : 'it has not joined yet');
     const operations = operationsOf(metrics, notReady, environment);
     const portOptions = { listen: metricsAddresses(values), option: '--listen-metrics-urls' };
-    const port = closers.own(
+    const port = closers.adopt(
       await openOperationsPort({ ...portOptions, operations, browsers: new BrowserPolicy({}), clock, log }),
+      close,
     );
     joined = await joinCluster(values, closers, environment);
-    const client = closers.own(
+    const client = closers.adopt(
       createRoleClient({ ...values, ...joined?.settings }, environment, joined?.clientOptions),
+      close,
     );
     const running = new SyncCopy({
       ...environment,
-      service: withFormatGuard(closers.own(joined)?.over(client) ?? client, environment),
+      service: withFormatGuard(closers.adopt(joined, close)?.over(client) ?? client, environment),
       source,
       node,
       name: hostname(),
@@ -76,19 +78,19 @@ export async function startSync(
       prepareRights: async (services) => joined?.rights.prepare(services),
     });
     copy = running;
-    closers.add(() => running.stop());
+    closers.defer(() => running.stop());
     const collector = collectAfterWrites(running, environment);
-    closers.add(() => collector.cancel());
+    closers.defer(() => collector.cancel());
     return {
       addresses: [
         `as ${node}`,
         ...port.addresses.map(({ host, port }) => `metrics http://${formatHostPort({ host, port })}`),
       ],
       failed: new Promise(() => {}),
-      stop: () => closers.close(),
+      stop: () => closers.disposeAsync(),
     };
   } catch (error) {
-    await closers.close();
+    await closers.disposeAsync();
     throw error;
   }
 }
@@ -106,7 +108,7 @@ function collectAfterWrites({ counters }: SyncCopy, { clock }: RoleEnvironment):
 /** Undefined without a token. A copy keeps nothing: it gets a certificate at each start. */
 async function joinCluster(
   values: SyncValues,
-  closers: Closers,
+  closers: AsyncDisposableStack,
   environment: RoleEnvironment,
 ): Promise<JoinedHost | undefined> {
   const token = readJoinToken(values, { hasJoined: false });
@@ -116,7 +118,7 @@ async function joinCluster(
     throw new UsageError(`--join: this token is for machines; a sync needs one of "${command}"`);
   }
   const dataDir = await mkdtemp(join(tmpdir(), 'rollcall-sync-'));
-  closers.add(() => rm(dataDir, { recursive: true, force: true }));
+  closers.defer(() => rm(dataDir, { recursive: true, force: true }));
   return JoinedHost.open({
     ...environment,
     exchange,

@@ -45,7 +45,6 @@ export function recordsOf(
     const key = instanceKey(given.service, slot);
     const last = before.get(key);
     const since = last?.status === given.status ? (last.since ?? wallMs) : wallMs;
-    // With the spread first, each copy would leave a kilobyte in the old generation of Node.js 20.
     const instance = { slot, node, origin, since, ...given };
     const value = formatInstance(instance);
     if (value === last?.value) {

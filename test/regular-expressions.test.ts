@@ -4,6 +4,7 @@
 
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { stripTypeScriptTypes } from 'node:module';
 import { join } from 'node:path';
 import { parse } from 'acorn';
 import { simple } from 'acorn-walk';
@@ -11,8 +12,7 @@ import test from 'ava';
 import { check } from 'recheck';
 import { isQuick, missingTools, testUnless } from './harness/tools.ts';
 
-const compiled = join(import.meta.dirname, '..');
-const root = join(compiled, '..');
+const root = join(import.meta.dirname, '..');
 /** They run only on our own files, or in a browser. */
 const others = new Set(['deploy', 'docs', 'node_modules', 'test', 'ui']);
 
@@ -63,7 +63,7 @@ test.serial('every regular expression takes linear time', async (t) => {
   const slow: string[] = [];
   for (const file of sources()) {
     t.timeout(240_000);
-    slow.push(...(await slowOnes(file, readFileSync(join(compiled, file.replace(/ts$/, 'js')), 'utf8'))));
+    slow.push(...(await slowOnes(file, stripTypeScriptTypes(readFileSync(join(root, file), 'utf8')))));
   }
   t.deepEqual(slow, []);
   if (process.env.ROLLCALL_WRITE_PATTERNS) writeFileSync(listPath, `${[...verdicts.keys()].sort().join('\n')}\n`);

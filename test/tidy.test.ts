@@ -5,9 +5,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import test from 'ava';
-import { grouped } from '../common/runtime/grouped.ts';
 
-const root = join(import.meta.dirname, '..', '..');
+const root = join(import.meta.dirname, '..');
 const folders = [
   'common',
   'registry',
@@ -541,7 +540,7 @@ test('an exported type has one meaning within its top-level directory', (t) => {
   const declared = product
     .filter(({ path }) => !path.includes('/generated/'))
     .flatMap(({ path, code }) => [...code.matchAll(declaration)].map(([, name]) => ({ path, name })));
-  const files = grouped(declared, ({ name, path }) => `${path.split('/')[0]} ${name}`);
+  const files = Map.groupBy(declared, ({ name, path }) => `${path.split('/')[0]} ${name}`);
   t.deepEqual(
     [...files.values()].filter((same) => same.length > 1),
     [],
@@ -575,7 +574,7 @@ test('no modules import each other at load time', (t) => {
 });
 
 test('a directory has at most 40 source files', (t) => {
-  const sizes = [...grouped(product, ({ path }) => dirname(path))].map(([name, files]) => [name, files.length]);
+  const sizes = [...Map.groupBy(product, ({ path }) => dirname(path))].map(([name, files]) => [name, files.length]);
   t.deepEqual(
     sizes.filter(([, size]) => size > 40),
     [],

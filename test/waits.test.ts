@@ -2,12 +2,13 @@
 // `harness/next-event.ts` has the waits that follow them. A stream stays open until its test ends it.
 
 import { readdirSync, readFileSync } from 'node:fs';
+import { stripTypeScriptTypes } from 'node:module';
 import { join } from 'node:path';
 import { type AnyNode, parse } from 'acorn';
 import { full } from 'acorn-walk';
 import test from 'ava';
 
-const sources = join(import.meta.dirname, '..', '..', 'test');
+const sources = join(import.meta.dirname, '..', 'test');
 /** The helper itself, these examples, and a program that waits for its user. */
 const exempt = ['harness/next-event.ts', 'waits.test.ts', 'ui/run-screenshots.ts'];
 const files = readdirSync(sources, { recursive: true, encoding: 'utf8' }).filter(
@@ -58,8 +59,8 @@ test('every wait for an event has a deadline', (t) => {
 
 test('no wait for an event begins right after another wait', (t) => {
   const found = files.flatMap((file) => {
-    const compiled = readFileSync(join(import.meta.dirname, file.replace(/ts$/, 'js')), 'utf8');
-    return compiled.includes('nextEvent(') ? lateWaits(compiled).map((wait) => `${file}: ${wait}`) : [];
+    const text = readFileSync(join(sources, file), 'utf8');
+    return text.includes('nextEvent(') ? lateWaits(stripTypeScriptTypes(text)).map((wait) => `${file}: ${wait}`) : [];
   });
   t.deepEqual(found, [], 'call nextEvent before the action, and await its result afterwards');
 });

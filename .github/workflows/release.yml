@@ -14,7 +14,8 @@ jobs:
   release:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
-    container: node:26-bookworm
+    # The version of deploy/package/parts.json.
+    container: node:26.15.1-bookworm
     # It has the secret SIGNING_KEY.
     environment: release
     steps:

@@ -4,7 +4,6 @@ import type { Context } from 'koa';
 import { type Need, toRead, toWrite } from '../../access/acl/rights.ts';
 import { keyLabel, reads, writes } from '../../access/acl/route-needs.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
-import { cached } from '../../common/runtime/cached.ts';
 import type { ReadOptions } from '../../registry/kv/kv-reads.ts';
 import type { KvOperation, KvVerb } from '../../registry/kv/run-operations.ts';
 import type { KvEntry } from '../../registry/records/kv/kv-entry.ts';
@@ -114,7 +113,7 @@ function answerEntries(context: Context, { entries }: KvEntries, isSingle: boole
 const texts = new WeakMap<KvEntries['entries'], Buffer>();
 
 function sharedText(entries: KvEntries['entries']): Buffer {
-  return cached(texts, entries, () => Buffer.from(formatExactJson(entries.map(toConsul))));
+  return texts.getOrInsertComputed(entries, () => Buffer.from(formatExactJson(entries.map(toConsul))));
 }
 
 function toConsul(entry: KvEntry): Record<string, unknown> {

@@ -3,7 +3,6 @@
 
 import { hash } from 'node:crypto';
 import type { Context } from 'koa';
-import { cached } from '../../common/runtime/cached.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { FairShare } from '../../common/runtime/limits/fair-share.ts';
 import { shortText } from '../../common/runtime/limits/holder-names.ts';
@@ -142,7 +141,7 @@ export class PollingClients {
   /** The client of a request that is allowed. Throws a Refusal if a new one would be too many. */
   of(context: Context, asker: Asker): PollingClient {
     const facts = factsOf(context, asker);
-    return cached(this.#clients, facts.id, () => {
+    return this.#clients.getOrInsertComputed(facts.id, () => {
       const release = this.limit.take(clientOf(context));
       if (release === undefined)
         throw new Refusal(429, `${clientsMax} programs already follow services through this agent`);

@@ -3,7 +3,6 @@
 // with a problem is left out and costs the others nothing; definition-files.ts decides what happens
 // then (it keeps the last valid version).
 
-import Module from 'node:module';
 import { type Document, lineOf, plainValue } from '../../common/files/document-tree.ts';
 import { FileProblem } from '../../common/files/file-problem.ts';
 import { invisibleNotes, nearestNote, withNote } from '../../common/files/invisible-characters.ts';
@@ -11,6 +10,7 @@ import { readJson } from '../../common/files/json-document.ts';
 import { withPlainLines } from '../../common/files/user-text.ts';
 import { readYaml } from '../../common/files/yaml-documents.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
+import { requireBeside } from '../../common/runtime/module-beside.ts';
 import { isMapping } from '../../common/runtime/parsed-values.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
 import { type Demand, mentionedDemands } from './consul-demands.ts';
@@ -237,7 +237,7 @@ function parsed(text: string): string {
   const hadRequire = 'require' in globalThis;
   try {
     // `parse` returns JSON, or a message that begins with "unable to". It may throw.
-    const library: { parse(text: string): string } = Module.createRequire(import.meta.url)('./hcl-library.cjs');
+    const library: { parse(text: string): string } = requireBeside(import.meta.url, 'hcl-library.cts');
     Error.stackTraceLimit = Number.POSITIVE_INFINITY;
     return attempt(() => library.parse(text)) ?? '';
   } finally {

@@ -28,28 +28,24 @@ export const aclImport = defineVerb({
   options: consulOptions,
   async run({ args, session, values }) {
     checkUsage(session, args);
-    const consul = new ConsulClient(consulAccess(values), session.clock);
-    try {
-      const datacenter = await ownDatacenter(session);
-      const source = await fromConsul(readConsulAcls(consul));
-      const warnings = await fromConsul(settingsWarnings(consul, datacenter));
-      const { counts, problems } = await changeAcls(session, (table) => {
-        const { problems, wanted } = selectRecords(source, table);
-        return { ...planImport(wanted, table, source.tokensIndex), problems };
-      });
-      const lines = shownLists((list) => Object.values(counts[list]).some((count) => count > 0)).map((list) => {
-        const parts = Object.entries(counts[list]).map(([outcome, count]) => `${count} ${outcome}`);
-        return `${listTitle(list)}: ${parts.join(', ')}`;
-      });
-      printOutcome(session, lines.join('\n'), { ...counts, problems, warnings });
-      for (const warning of warnings) session.out.complain(`Warning: ${warning}`);
-      for (const problem of problems) session.out.complain(`  ${problem}`);
-      if (problems.length === 0) return 0;
-      const message = `${counted(problems.length, 'record')} could not be taken over; all others were`;
-      throw new ExitError(exitCodes.error, message);
-    } finally {
-      consul.close();
-    }
+    using consul = new ConsulClient(consulAccess(values), session.clock);
+    const datacenter = await ownDatacenter(session);
+    const source = await fromConsul(readConsulAcls(consul));
+    const warnings = await fromConsul(settingsWarnings(consul, datacenter));
+    const { counts, problems } = await changeAcls(session, (table) => {
+      const { problems, wanted } = selectRecords(source, table);
+      return { ...planImport(wanted, table, source.tokensIndex), problems };
+    });
+    const lines = shownLists((list) => Object.values(counts[list]).some((count) => count > 0)).map((list) => {
+      const parts = Object.entries(counts[list]).map(([outcome, count]) => `${count} ${outcome}`);
+      return `${listTitle(list)}: ${parts.join(', ')}`;
+    });
+    printOutcome(session, lines.join('\n'), { ...counts, problems, warnings });
+    for (const warning of warnings) session.out.complain(`Warning: ${warning}`);
+    for (const problem of problems) session.out.complain(`  ${problem}`);
+    if (problems.length === 0) return 0;
+    const message = `${counted(problems.length, 'record')} could not be taken over; all others were`;
+    throw new ExitError(exitCodes.error, message);
   },
 });
 

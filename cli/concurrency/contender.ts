@@ -151,19 +151,15 @@ export async function watchUntil<T>(
   look: (response: WatchResponse) => T | undefined,
 ): Promise<T> {
   signal.throwIfAborted();
-  const stream = createWatchStream({ service: session.client, clock: session.clock, random: session.random });
-  try {
-    return await new Promise<T>((resolve, reject) => {
-      signal.addEventListener('abort', () => reject(signal.reason), { once: true });
-      stream.add(range, {
-        response(response) {
-          const found = look(response);
-          if (found !== undefined) resolve(found);
-        },
-        ended: (reason) => reject(new Error(reason)),
-      });
+  using stream = createWatchStream({ service: session.client, clock: session.clock, random: session.random });
+  return await new Promise<T>((resolve, reject) => {
+    signal.addEventListener('abort', () => reject(signal.reason), { once: true });
+    stream.add(range, {
+      response(response) {
+        const found = look(response);
+        if (found !== undefined) resolve(found);
+      },
+      ended: (reason) => reject(new Error(reason)),
     });
-  } finally {
-    stream.close();
-  }
+  });
 }

@@ -47,12 +47,8 @@ export function defineMode<const T extends OptionTable>(mode: {
       const shared = values as unknown as OptionValues<typeof bridgeOptions>;
       const problem = syncNameProblem('--cluster-name', shared.clusterName);
       if (problem !== undefined) throw usageError(problem);
-      const consul = new ConsulClient(consulAccess(shared), session.clock);
-      try {
-        return await mode.run({ session, consul, node: syncNode(shared.clusterName) }, values);
-      } finally {
-        consul.close();
-      }
+      using consul = new ConsulClient(consulAccess(shared), session.clock);
+      return await mode.run({ session, consul, node: syncNode(shared.clusterName) }, values);
     },
   });
   return { ...verb, options: { ...verb.options, ...bridgeOptions }, prefixes: ['ROLLCALL_SYNC_'], usesRegistry: true };

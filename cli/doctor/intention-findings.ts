@@ -3,7 +3,6 @@
 
 import { KnownRecords } from '../../access/identity/known-records.ts';
 import { tokenState } from '../../access/trust/join-records.ts';
-import { grouped } from '../../common/runtime/grouped.ts';
 import { shellWord } from '../../common/shell-word.ts';
 import { guardAdvice } from '../../network/intentions/refusals.ts';
 import type { GuardRecords } from '../../network/intentions/review.ts';
@@ -110,7 +109,7 @@ function takenAddressFindings({ callers, places }: GuardRecords, nodes: readonly
 function unguardedFindings(facts: Facts): Finding[] {
   const { instances, intention, records, service } = facts;
   const unguarded = instances.filter((it) => !isProtected(facts, it));
-  return [...grouped(unguarded, ({ isGuarded }) => isGuarded)].map(([isOffered, alike]) => {
+  return [...Map.groupBy(unguarded, ({ isGuarded }) => isGuarded)].map(([isOffered, alike]) => {
     const names = alike.map(({ id, node }) => (node === '' ? id : `${id} on ${node}`));
     const text = `no guard protects these instances of ${service}: ${listed(names)}`;
     const needsGuard = alike.some(({ node }) => ['none', 'away'].includes(guardOf(records, node)));

@@ -1,7 +1,6 @@
 // Machines that use one node name: clones, or hosts whose names differ only after the first dot.
 // Each agent has a record of its lease, also if another one owns the record of the node. Pure.
 
-import { grouped } from '../../common/runtime/grouped.ts';
 import type { LeaseRecord } from '../../registry/records/leases/lease-record.ts';
 import { type Finding, problem, shortened } from './finding.ts';
 
@@ -14,7 +13,7 @@ const advice =
 
 export function namesakeFindings(leases: readonly LeaseRecord[], nowMs: number): Finding[] {
   const ofAgents = leases.filter(({ holder }) => holder === 'agent');
-  const byName = grouped(ofAgents, ({ node }) => node.toLowerCase());
+  const byName = Map.groupBy(ofAgents, ({ node }) => node.toLowerCase());
   const findings = [...byName.values()].flatMap((all) => {
     const agents = runningAgents(all, nowMs);
     if (agents.length < 2) return [];

@@ -51,26 +51,18 @@ export async function pruneBackups(directory: string, saved: string, keep: numbe
 }
 
 export async function readSnapshotStatus(path: string): Promise<SnapshotStatus> {
-  const file = await openFileAccess(path);
-  try {
-    return await snapshotStatus(withoutHash(file));
-  } finally {
-    await file.close();
-  }
+  await using file = await openFileAccess(path);
+  return await snapshotStatus(withoutHash(file));
 }
 
 async function isWhole(path: string): Promise<boolean> {
-  const file = await open(path);
-  try {
-    const { size } = await file.stat();
-    if (!hasHash(size) || size <= hashBytes) return false;
-    const { buffer: expected } = await file.read(Buffer.alloc(hashBytes), 0, hashBytes, size - hashBytes);
-    const hash = createHash('sha256');
-    for await (const chunk of file.createReadStream({ start: 0, end: size - hashBytes - 1, autoClose: false })) {
-      hash.update(chunk as Buffer);
-    }
-    return hash.digest().equals(expected);
-  } finally {
-    await file.close();
+  await using file = await open(path);
+  const { size } = await file.stat();
+  if (!hasHash(size) || size <= hashBytes) return false;
+  const { buffer: expected } = await file.read(Buffer.alloc(hashBytes), 0, hashBytes, size - hashBytes);
+  const hash = createHash('sha256');
+  for await (const chunk of file.createReadStream({ start: 0, end: size - hashBytes - 1, autoClose: false })) {
+    hash.update(chunk as Buffer);
   }
+  return hash.digest().equals(expected);
 }

@@ -49,7 +49,7 @@ export interface WatchStream {
   /** Asks the server to pause; responses that are already on their way may still arrive. */
   pause(): void;
   resume(): void;
-  close(): void;
+  [Symbol.dispose](): void;
 }
 
 export interface WatchStreamOptions {
@@ -107,7 +107,7 @@ class SharedWatchStream implements WatchStream {
     this.#stream.resume();
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     this.#stream.close();
   }
 

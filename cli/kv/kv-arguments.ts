@@ -1,7 +1,6 @@
 // The arguments of the `kv` verbs, with the conventions of `consul kv`: `-` is standard input, and `@FILE` a file.
 
 import { readUserBytesLater } from '../../common/files/user-file.ts';
-import { cached } from '../../common/runtime/cached.ts';
 import { formatSize } from '../../common/runtime/units.ts';
 import { exitCodes, failure, orExit } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
@@ -18,8 +17,8 @@ export function keyOf([word = '', ...more]: readonly string[]): string {
 const dataOfCommand = new WeakMap<Session['out'], Map<string, Promise<Buffer>>>();
 
 export function dataOf(session: Session, word: string, bytesMax: number): Promise<Buffer> {
-  const known = cached(dataOfCommand, session.out, () => new Map<string, Promise<Buffer>>());
-  return cached(known, word, () => readData(session, word, bytesMax));
+  const known = dataOfCommand.getOrInsertComputed(session.out, () => new Map<string, Promise<Buffer>>());
+  return known.getOrInsertComputed(word, () => readData(session, word, bytesMax));
 }
 
 async function readData(session: Session, word: string, bytesMax: number): Promise<Buffer> {

@@ -81,14 +81,10 @@ export async function withMode(
 export async function offlineWarning(path: string): Promise<string | undefined> {
   let mode: AclMode | undefined;
   let isOurs = false;
-  const file = await openFileAccess(path);
-  try {
-    for await (const { isDeletion, key, kv } of keyChangesOf(file)) {
-      isOurs ||= key.startsWith(defaultPrefix);
-      if (key === aclModeRecord.key()) mode = isDeletion ? undefined : modeIn(kv.value);
-    }
-  } finally {
-    await file.close();
+  await using file = await openFileAccess(path);
+  for await (const { isDeletion, key, kv } of keyChangesOf(file)) {
+    isOurs ||= key.startsWith(defaultPrefix);
+    if (key === aclModeRecord.key()) mode = isDeletion ? undefined : modeIn(kv.value);
   }
   if (mode !== undefined) {
     return `in the backup, ${modeTexts[mode]}; all hosts will follow that, and tokens that you have deleted since are valid again`;

@@ -60,25 +60,19 @@ export async function restoreOnline(session: Session, request: OnlineRestore): P
       `--prefix: keys below ${goQuote(request.prefix)} describe the running cluster, and are never restored`,
     );
   }
-  const file = await openFileAccess(request.file);
-  try {
-    const comparison = await compare(session, file, prefix);
-    const { backup, plan } = comparison;
-    const acls: ModePlan = backup.hasAcls
-      ? await planMode(session, plan, backup.aclMode, prefix)
-      : { hasWrites: false };
-    if (acls.warning !== undefined) session.out.complain(acls.warning);
-    print(session, planLines(plan, request.dryRun));
-    if (acls.mode !== undefined) print(session, [`Mode of the ACLs to bring back: ${acls.mode}`]);
-    await warnOfWeakenedIntentions(session, comparison);
-    if (request.dryRun) return 0;
-    if (!request.yes) await confirm(session, plan);
-    const writeKeys = (): Promise<void> => write(session, comparison);
-    await (acls.hasWrites ? withMode(session, acls, writeKeys) : writeKeys());
-    return 0;
-  } finally {
-    await file.close();
-  }
+  await using file = await openFileAccess(request.file);
+  const comparison = await compare(session, file, prefix);
+  const { backup, plan } = comparison;
+  const acls: ModePlan = backup.hasAcls ? await planMode(session, plan, backup.aclMode, prefix) : { hasWrites: false };
+  if (acls.warning !== undefined) session.out.complain(acls.warning);
+  print(session, planLines(plan, request.dryRun));
+  if (acls.mode !== undefined) print(session, [`Mode of the ACLs to bring back: ${acls.mode}`]);
+  await warnOfWeakenedIntentions(session, comparison);
+  if (request.dryRun) return 0;
+  if (!request.yes) await confirm(session, plan);
+  const writeKeys = (): Promise<void> => write(session, comparison);
+  await (acls.hasWrites ? withMode(session, acls, writeKeys) : writeKeys());
+  return 0;
 }
 
 async function compare(session: Session, file: RandomAccess, prefix: string): Promise<Comparison> {

@@ -189,16 +189,12 @@ async function withConfirmedLook(
     throw isDenied(error.cause) ? cannotWatch(`${error.message}; this user needs to ${rights}`) : error;
   });
   const hosts = trafficHosts(usage).get(label)?.size ?? 0;
-  const look = new TrafficLook({ service: client, clock, random, label, hosts });
-  try {
-    const isMet = (): boolean => look.hasAsked || look.problem?.isDenied === true;
-    await waitUntil(clock, { isMet, changes: polled(clock, pollMs), timeoutMs: global.commandTimeout });
-    if (!look.hasAsked) throw cannotWatch(look.problem?.text ?? 'the cluster does not answer');
-    await sleep(clock, arrivalMs);
-    await use(look);
-  } finally {
-    await look.close();
-  }
+  await using look = new TrafficLook({ service: client, clock, random, label, hosts });
+  const isMet = (): boolean => look.hasAsked || look.problem?.isDenied === true;
+  await waitUntil(clock, { isMet, changes: polled(clock, pollMs), timeoutMs: global.commandTimeout });
+  if (!look.hasAsked) throw cannotWatch(look.problem?.text ?? 'the cluster does not answer');
+  await sleep(clock, arrivalMs);
+  await use(look);
 }
 
 function cannotWatch(cause: string): ExitError {

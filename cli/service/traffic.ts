@@ -52,7 +52,7 @@ export const serviceTraffic = defineVerb({
       );
     }
     let division = await readDivision(session, service);
-    const look = new TrafficLook({ service: client, clock, random, label, hosts });
+    await using look = new TrafficLook({ service: client, clock, random, label, hosts });
     const beganMs = clock.monotonicMs();
     let isInterrupted = false;
     session.onInterrupt(() => {
@@ -61,23 +61,19 @@ export const serviceTraffic = defineVerb({
     const isMet = (): boolean => isInterrupted || look.problem?.isDenied === true;
     const wait = (timeoutMs: number): Promise<boolean> =>
       waitUntil(clock, { isMet, changes: polled(clock, pollMs), timeoutMs });
-    try {
-      const isOnce = values.duration > 0;
-      await wait(Math.max(values.duration, look.periodMs) + delayMs);
-      while (isOnce || !isInterrupted) {
-        const { problem } = look;
-        if (problem !== undefined && (isOnce || problem.isDenied)) throw new ExitError(exitCodes.error, problem.text);
-        const waitedMs = Math.min(clock.monotonicMs() - beganMs, isOnce ? Infinity : look.recentMs);
-        if (problem !== undefined) session.out.complain(`Warning: ${problem.text}`);
-        else print(session, { service, waitedMs, instances, division, traffic: isOnce ? look.whole : look.recent });
-        if (isOnce) break;
-        await wait(look.periodMs);
-        // While the cluster is away, the look says so.
-        instances = await readAnySpelling(session, service).catch(() => instances);
-        division = await readDivision(session, service, division).catch(() => division);
-      }
-    } finally {
-      await look.close();
+    const isOnce = values.duration > 0;
+    await wait(Math.max(values.duration, look.periodMs) + delayMs);
+    while (isOnce || !isInterrupted) {
+      const { problem } = look;
+      if (problem !== undefined && (isOnce || problem.isDenied)) throw new ExitError(exitCodes.error, problem.text);
+      const waitedMs = Math.min(clock.monotonicMs() - beganMs, isOnce ? Infinity : look.recentMs);
+      if (problem !== undefined) session.out.complain(`Warning: ${problem.text}`);
+      else print(session, { service, waitedMs, instances, division, traffic: isOnce ? look.whole : look.recent });
+      if (isOnce) break;
+      await wait(look.periodMs);
+      // While the cluster is away, the look says so.
+      instances = await readAnySpelling(session, service).catch(() => instances);
+      division = await readDivision(session, service, division).catch(() => division);
     }
     return 0;
   },

@@ -142,7 +142,7 @@ class Mirror {
           work.then(() => fail(new Error(reason)), fail);
         },
       });
-    }).finally(() => stream.close());
+    }).finally(() => stream[Symbol.dispose]());
   }
 
   async #carry({ events }: WatchResponse): Promise<void> {

@@ -47,15 +47,11 @@ export const watch = defineVerb({
     const { clock, random } = session;
     const onUnreachable = ({ message }: Error): void =>
       session.out.complain(`Warning: the watch has not begun, and keeps trying: ${message}`);
-    const stream = createWatchStream({ service: session.client, clock, random, onUnreachable });
-    try {
-      if (values.interactive) return await interactive(stream, session);
-      const end = await watchUntilEnd(stream, session, watchArguments(args, afterDashes, environment), values);
-      session.out.complain(end.complaint);
-      return end.exitCode;
-    } finally {
-      stream.close();
-    }
+    using stream = createWatchStream({ service: session.client, clock, random, onUnreachable });
+    if (values.interactive) return await interactive(stream, session);
+    const end = await watchUntilEnd(stream, session, watchArguments(args, afterDashes, environment), values);
+    session.out.complain(end.complaint);
+    return end.exitCode;
   },
 });
 

@@ -51,6 +51,10 @@ export class ConsulClient implements ConsulApi {
   close(): void {
     this.#pool.destroy();
   }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
 }
 
 function parsed(text: string, parse: (text: string) => unknown): unknown {

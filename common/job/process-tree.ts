@@ -4,7 +4,6 @@ import { type Mark, markedProcesses } from '../host/marked-processes.ts';
 import { type ProcessEntry, processTable } from '../host/process-table.ts';
 import { attempt } from '../runtime/attempt.ts';
 import type { Clock } from '../runtime/clock.ts';
-import { grouped } from '../runtime/grouped.ts';
 import { loadCLibrary } from '../runtime/process/c-library.ts';
 import { sleep } from '../runtime/wait.ts';
 
@@ -64,7 +63,7 @@ export function markedTree(mark: Mark, main: MainProcess): ProcessTree {
 }
 
 function withDescendants(roots: readonly number[], table: readonly ProcessEntry[]): number[] {
-  const childrenOf = grouped(table, ({ parent }) => parent);
+  const childrenOf = Map.groupBy(table, ({ parent }) => parent);
   const found = new Set(roots);
   for (const pid of found) for (const child of childrenOf.get(pid) ?? []) found.add(child.pid);
   return [...found];

@@ -3,9 +3,10 @@
 
 import { spawn } from 'node:child_process';
 import { uptime } from 'node:os';
-import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { processEntry } from '../host/process-table.ts';
 import type { Clock } from '../runtime/clock.ts';
+import { moduleBeside } from '../runtime/module-beside.ts';
 import type { JobCommand, JobExit } from './job.ts';
 import { hasFromTerminal } from './job-signals.ts';
 import { killWhenDue, markedTree } from './process-tree.ts';
@@ -53,7 +54,7 @@ export interface WatchedJob {
 /** `ownEnv`: the environment in which Node.js can start. */
 export function startWatchedJob(options: WatchedJobOptions, ownEnv: NodeJS.ProcessEnv): WatchedJob {
   const { clock, leftMs, onNews, ...job } = options;
-  const watchdog = spawn(process.execPath, [join(import.meta.dirname, 'job-watchdog.js')], {
+  const watchdog = spawn(process.execPath, [fileURLToPath(moduleBeside(import.meta.url, 'job-watchdog.ts'))], {
     env: ownEnv,
     stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
   });

@@ -1,7 +1,6 @@
 // Decides when the series of a name end. A series lasts while its name is in use, however long it is quiet, so a jump of
 // the clock cannot end it. Afterwards it lasts for an hour, or until a limit needs its place. Pure.
 
-import { cached } from '../runtime/cached.ts';
 import type { Clock } from '../runtime/clock.ts';
 
 /** Many scrapes see the last value, and a service that is replaced keeps its counters. */
@@ -31,7 +30,7 @@ export class SeriesAges<T extends object> {
     const unused: { readonly series: T; readonly usedMs: number }[] = [];
     for (const series of all) {
       const [total, isUsed] = [totalOf(series), isInUse(series)];
-      const seen = cached(this.#seen, series, () => ({ total, usedMs: nowMs }));
+      const seen = this.#seen.getOrInsertComputed(series, () => ({ total, usedMs: nowMs }));
       if (isUsed || total !== seen.total) Object.assign(seen, { total, usedMs: nowMs });
       if (nowMs - seen.usedMs >= unusedSeriesMs) continue;
       lasting.add(series);

@@ -2,11 +2,11 @@
 // Status): a hash of its content, the newest revision, the number of live keys, and the size.
 // Reads, and so validates, every page in use.
 
+import { crc32c } from 'node:zlib';
 import { KeyValue } from '../wire/api/generated/messages.ts';
 import { decode } from '../wire/protobuf/codec.ts';
 import { BoltReader } from './bbolt/bolt-reader.ts';
 import type { RandomAccess } from './bbolt/random-access.ts';
-import { crc32c } from './crc32c.ts';
 import { buckets, decodeRevision, metaKeys } from './etcd-schema.ts';
 
 export interface SnapshotStatus {

@@ -2,6 +2,7 @@
 // scripts do.
 
 import { createHash } from 'node:crypto';
+import { constants, zstdCompressSync } from 'node:zlib';
 import { arArchive } from './ar.ts';
 import { FileTree, tarOf } from './file-tree.ts';
 import {
@@ -16,7 +17,6 @@ import {
   withSettingsAsTemplates,
 } from './installation.ts';
 import type { Architecture, PackageOptions } from './parts.ts';
-import { zstd } from './zstd.ts';
 
 export const debianArchitecture: Readonly<Record<Architecture, string>> = { x64: 'amd64', arm64: 'arm64' };
 
@@ -102,3 +102,9 @@ if [ "$1" = purge ]; then
 fi
 ${afterRemoval}
 `;
+
+/** The window is the largest that dpkg accepts. */
+function zstd(bytes: Buffer, level: number): Buffer {
+  const params = { [constants.ZSTD_c_compressionLevel]: level, [constants.ZSTD_c_windowLog]: 27 };
+  return zstdCompressSync(bytes, { params });
+}

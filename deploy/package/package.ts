@@ -17,7 +17,7 @@ import { requireRpmbuild, rpmFileName, rpmPackage } from './rpm-package.ts';
 import { addCopyright, archiveTree, programTree, systemTree } from './system-tree.ts';
 
 const formats = ['deb', 'rpm', 'tar', 'image', 'npm'] as const;
-const root = join(import.meta.dirname, '../../..');
+const root = join(import.meta.dirname, '../..');
 
 const { values } = parseArgs({
   options: {
@@ -40,7 +40,7 @@ if (chosen.includes('rpm')) await requireRpmbuild();
 
 const parts = await Parts.open(root, join(root, 'dist/package-parts'));
 if (process.versions.node !== parts.nodeVersion) {
-  throw new Error(`the bytes depend on Node.js: run this with ${parts.nodeVersion}, as "npm run package" does`);
+  throw new Error(`the bytes depend on Node.js: run this with ${parts.nodeVersion}, not ${process.versions.node}`);
 }
 /** Seconds since 1970, for every file. */
 const mtime = Number.parseInt(process.env.SOURCE_DATE_EPOCH ?? '1767225600', 10);

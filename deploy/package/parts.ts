@@ -5,14 +5,13 @@
 
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtempDisposable, readFile, rename, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
-import { gunzipSync } from 'node:zlib';
+import { gunzipSync, zstdDecompressSync } from 'node:zlib';
 import { arMembers } from './ar.ts';
 import { FileTree, sha256, treeOf } from './file-tree.ts';
-import { unzstd } from './zstd.ts';
 
 export const architectures = ['x64', 'arm64'] as const;
 /** Node's names. */
@@ -78,7 +77,7 @@ export class Parts {
   async libstdcxx(architecture: Architecture): Promise<Buffer> {
     const { path, sha256: digest } = this.#pinned.libstdcxx[architecture];
     const archive = await this.#cached(basename(path), digest, sha256, () => fromMirrors(condaMirrors, path));
-    const tree = await treeOf(unzstd(storedMember(archive, 'pkg-')));
+    const tree = await treeOf(zstdDecompressSync(storedMember(archive, 'pkg-')));
     const [file = 'lib/libstdc++.so.6.*'] = tree.entries.find(([name]) => name.startsWith('lib/libstdc++.so.6.')) ?? [];
     return tree.read(file);
   }
@@ -123,14 +122,11 @@ export class Parts {
     const digest = (bytes: Buffer): string => `sha512-${createHash('sha512').update(bytes).digest('base64')}`;
     const archive = await this.#cached(file, integrity, digest, async () => {
       const npm = process.platform === 'win32' ? 'npm.cmd' : 'npm';
-      const place = await mkdtemp(join(this.#cache, 'npm-'));
-      try {
-        const args = ['pack', `${name}@${version}`, '--pack-destination', place];
-        await promisify(execFile)(npm, args, { shell: process.platform === 'win32' });
-        return await readFile(join(place, file));
-      } finally {
-        await rm(place, { recursive: true });
-      }
+      await using temporary = await mkdtempDisposable(join(this.#cache, 'npm-'));
+      const place = temporary.path;
+      const args = ['pack', `${name}@${version}`, '--pack-destination', place];
+      await promisify(execFile)(npm, args, { shell: process.platform === 'win32' });
+      return await readFile(join(place, file));
     });
     return (await treeOf(gunzipSync(archive))).select((path) => /^package\/(.+)/.exec(path)?.[1]);
   }

@@ -48,7 +48,7 @@ export async function bundledProgram(): Promise<Program> {
   const modules = new FileTree();
   for (const { name, contents } of files) modules.file(name, contents);
   // The dashboard's page, as `npm run build` made it.
-  const page = join(import.meta.dirname, '../../program/ui');
+  const page = join(import.meta.dirname, '../../dist/program/ui');
   for (const name of await readdir(page)) modules.file(`ui/${name}`, await readFile(join(page, name)));
   return { modules };
 }
@@ -64,7 +64,7 @@ const withoutRoles: Plugin = {
 /** separate-users.ts as one module. */
 export async function separateUsersModule(): Promise<Buffer> {
   const { outputFiles } = await build({
-    entryPoints: [join(import.meta.dirname, 'separate-users.js')],
+    entryPoints: [join(import.meta.dirname, 'separate-users.ts')],
     bundle: true,
     write: false,
     format: 'esm',

@@ -2,7 +2,7 @@
 // file, so it can pack any architecture. The same tree and the same rpmbuild give the same bytes.
 
 import { execFile } from 'node:child_process';
-import { chmod, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, mkdtempDisposable, readFile, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -41,20 +41,17 @@ export async function rpmPackage(installed: FileTree, options: PackageOptions): 
     // Only Debian's zsh reads the first directory.
     path.replace('zsh/vendor-completions', 'zsh/site-functions'),
   );
-  const top = await mkdtemp(join(tmpdir(), 'rollcall-rpm-'));
-  try {
-    await writeTree(tree, join(top, 'tree'));
-    const spec = join(top, 'rollcall.spec');
-    await writeFile(spec, specText(tree, options));
-    const macros = Object.entries(macrosOf(top, options)).flatMap(([name, value]) => ['--define', `${name} ${value}`]);
-    const target = `${rpmArchitecture[options.architecture]}-linux`;
-    // With this HOME, the user's own macros have no effect.
-    const env = { PATH: process.env.PATH, HOME: top, LC_ALL: 'C', SOURCE_DATE_EPOCH: String(options.mtime) };
-    await run('rpmbuild', ['-bb', '--quiet', '--target', target, ...macros, spec], { env, timeout: buildMs });
-    return await readFile(join(top, 'RPMS', rpmArchitecture[options.architecture], rpmFileName(options)));
-  } finally {
-    await rm(top, { recursive: true, force: true });
-  }
+  await using temporary = await mkdtempDisposable(join(tmpdir(), 'rollcall-rpm-'));
+  const top = temporary.path;
+  await writeTree(tree, join(top, 'tree'));
+  const spec = join(top, 'rollcall.spec');
+  await writeFile(spec, specText(tree, options));
+  const macros = Object.entries(macrosOf(top, options)).flatMap(([name, value]) => ['--define', `${name} ${value}`]);
+  const target = `${rpmArchitecture[options.architecture]}-linux`;
+  // With this HOME, the user's own macros have no effect.
+  const env = { PATH: process.env.PATH, HOME: top, LC_ALL: 'C', SOURCE_DATE_EPOCH: String(options.mtime) };
+  await run('rpmbuild', ['-bb', '--quiet', '--target', target, ...macros, spec], { env, timeout: buildMs });
+  return await readFile(join(top, 'RPMS', rpmArchitecture[options.architecture], rpmFileName(options)));
 }
 
 /** A tilde sorts a prerelease before its release. */

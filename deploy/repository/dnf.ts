@@ -1,6 +1,6 @@
 // A repository for dnf. Each RPM gets a signature of its own, and so does the index.
 
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempDisposableSync, readdirSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathOf, run } from './programs.ts';
@@ -20,14 +20,11 @@ export function signForDnf(root: string, key: SigningKey): void {
 
 /** rpm understands fewer kinds of keys than gpg. */
 function requireAccepted(rpms: readonly string[], key: SigningKey): void {
-  const database = mkdtempSync(join(tmpdir(), 'rollcall-rpmdb-'));
-  try {
-    const publicKey = join(database, 'key.asc');
-    writeFileSync(publicKey, key.publicKey());
-    run('rpmkeys', [`--dbpath=${database}`, '--import', publicKey]);
-    // By default, a package without a signature would pass.
-    run('rpmkeys', [`--dbpath=${database}`, '--define=_pkgverify_level all', '--checksig', ...rpms]);
-  } finally {
-    rmSync(database, { recursive: true, force: true });
-  }
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'rollcall-rpmdb-'));
+  const database = temporary.path;
+  const publicKey = join(database, 'key.asc');
+  writeFileSync(publicKey, key.publicKey());
+  run('rpmkeys', [`--dbpath=${database}`, '--import', publicKey]);
+  // By default, a package without a signature would pass.
+  run('rpmkeys', [`--dbpath=${database}`, '--define=_pkgverify_level all', '--checksig', ...rpms]);
 }

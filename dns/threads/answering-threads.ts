@@ -6,6 +6,7 @@
 import { Worker } from 'node:worker_threads';
 import type { HostPort } from '../../common/config/host-port.ts';
 import { assert } from '../../common/runtime/assert.ts';
+import { moduleBeside } from '../../common/runtime/module-beside.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { Versioned } from '../../registry/catalog/selection.ts';
 import type { Freshness } from '../../registry/catalog/source.ts';
@@ -43,8 +44,7 @@ export interface AnsweringThreadsOptions extends RoleEnvironment {
 }
 
 export function startThread(workerData: ThreadData): Worker {
-  // tsc rewrites import specifiers, not URLs, so this must be the compiled name.
-  return new Worker(new URL('./answering-thread.js', import.meta.url), { workerData, name: 'dns', execArgv: [] });
+  return new Worker(moduleBeside(import.meta.url, 'answering-thread.ts'), { workerData, name: 'dns', execArgv: [] });
 }
 
 interface Thread {

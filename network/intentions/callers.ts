@@ -3,7 +3,6 @@
 //     billing=alice,billing=1002,batch=172.17.0.2,report
 
 import { canonicalAddress, memberTest } from '../../common/host/network.ts';
-import { grouped } from '../../common/runtime/grouped.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import { type DeclaredCaller, deniedKeptMs } from '../../registry/records/intentions/guard-records.ts';
 import type { Intention } from '../../registry/records/intentions/intention.ts';
@@ -109,7 +108,7 @@ export function declaredCallers(
     callers.map((name): DeclaredCaller => ({ name, isWhole: false, users: [], containers: addresses })),
   );
   const merged = Array.from(
-    grouped([...settings, ...ofContainers], ({ name }) => name),
+    Map.groupBy([...settings, ...ofContainers], ({ name }) => name),
     ([name, parts]) => ({
       name,
       isWhole: parts.some(({ isWhole }) => isWhole),

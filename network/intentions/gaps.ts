@@ -1,6 +1,5 @@
 // The ways to the instances of one service that the guard of their machine does not close (rule 10 of DESIGN.md). Pure.
 
-import { grouped } from '../../common/runtime/grouped.ts';
 import { type Endpoint, noNode } from '../../registry/records/intentions/guard-records.ts';
 import { distinct, type Gap, type GuardedContainer } from './callers.ts';
 import { ignoredViaGap } from './calls-via.ts';
@@ -18,7 +17,7 @@ export function gapsOf(
 ) {
   const own = <T extends { readonly service: string }>(all: readonly T[]) => all.filter((it) => it.service === service);
   const [claims, ofContainers, isHeld] = [
-    grouped(own(machine.claims), offerText),
+    Map.groupBy(own(machine.claims), offerText),
     own(machine.gaps),
     heldTest(machine),
   ];

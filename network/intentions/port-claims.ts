@@ -1,7 +1,6 @@
 // Decides to which service each port of a machine belongs (rule 8 of DESIGN.md). Any client of the
 // agent can register any port, so a later registration must neither open nor close that of another. Pure.
 
-import { grouped } from '../../common/runtime/grouped.ts';
 import type { Endpoint } from '../../registry/records/intentions/guard-records.ts';
 
 export const lingerMs = 10 * 60_000;
@@ -80,13 +79,13 @@ export function nextClaims(before: readonly Claim[], facts: ClaimFacts): Claim[]
   lingering.sort(([, a], [, b]) => Number(hasIntention(a.service)) - Number(hasIntention(b.service)));
   for (const [id] of lingering.slice(0, -lingeringMax)) claims.delete(id);
   // A service that changes its address keeps its rank.
-  const ranked = [...grouped(claims.values(), rankOf).values()].flat();
+  const ranked = [...Map.groupBy(claims.values(), rankOf).values()].flat();
   return rivalsIn(ranked).flatMap((rivals) => withLateness(rivals, hasIntention));
 }
 
 /** The claims to each port of the machine, and to each port of a container. */
 function rivalsIn(claims: readonly Claim[]): Claim[][] {
-  return [...grouped(claims, ({ address, isInner, port }) => `${isInner && address} ${port}`).values()];
+  return [...Map.groupBy(claims, ({ address, isInner, port }) => `${isInner && address} ${port}`).values()];
 }
 
 /** Decides it for the new claims, and again for all once only late ones are left. */
@@ -115,7 +114,7 @@ export function holdersOf(claims: readonly Claim[], guarded: ReadonlySet<string>
   for (const rivals of rivalsIn(claims)) {
     const first = holderAmong(rivals, guarded);
     if (!first.isInner) ofPorts.set(first.port, first);
-    for (const [address, same] of grouped(rivals, (claim) => claim.address)) {
+    for (const [address, same] of Map.groupBy(rivals, (claim) => claim.address)) {
       // Only root can say that another program has this port at another address.
       const trusted = same.filter(({ goneMs, isTrusted }) => isTrusted && goneMs === undefined);
       const holder = address === first.address ? first : (trusted[0] ?? first);

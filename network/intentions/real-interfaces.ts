@@ -10,7 +10,6 @@ import { netlinkChannels } from '../../common/host/netlink.ts';
 import { canonicalAddress, type Network, parseNetwork } from '../../common/host/network.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
 import { codeOf } from '../../common/runtime/error-text.ts';
-import { grouped } from '../../common/runtime/grouped.ts';
 
 /** Node omits an interface without a carrier. Its connections may survive that for as long as TCP retransmits. */
 const downMsMax = 15 * 60_000;
@@ -67,7 +66,7 @@ export class RealInterfaces {
       }),
     );
     if (present.length === 0) return false;
-    const up = grouped(present, ({ name }) => name);
+    const up = Map.groupBy(present, ({ name }) => name);
     const lastUpMs = (name: string): number => this.#down.get(name) ?? this.#seenMs;
     const down = [...this.#known].filter(
       ([name]) => !up.has(name) && nowMs - lastUpMs(name) < downMsMax && /down/.test(fact(name, 'operstate')),

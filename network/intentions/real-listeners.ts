@@ -62,19 +62,15 @@ function askKernel(kernel: NetlinkSocket, table: Table, ports: ReadonlySet<numbe
 async function readTable(table: Table, ports: ReadonlySet<number>): Promise<Listener[]> {
   const [path, listeners] = [`/proc/self/net/${table.name}`, [] as Listener[]];
   if (!existsSync(path)) return [];
-  const file = await open(path);
-  try {
-    for await (const line of file.readLines()) {
-      const [, local = '', , state, , , , user, , inode] = line.trim().split(/\s+/);
-      const [, digits] = local.split(':');
-      const isWaiting = Number(`0x${state}`) === table.state;
-      // The listeners come first, and a busy server has very many connections.
-      if (digits !== undefined && !isWaiting && !table.isUdp) break;
-      if (!isWaiting || !ports.has(Number(`0x${digits}`))) continue;
-      listeners.push(listenerOf(table, { ...socketTablePlace(local), user: Number(user), inode: Number(inode) }));
-    }
-  } finally {
-    await file.close();
+  await using file = await open(path);
+  for await (const line of file.readLines()) {
+    const [, local = '', , state, , , , user, , inode] = line.trim().split(/\s+/);
+    const [, digits] = local.split(':');
+    const isWaiting = Number(`0x${state}`) === table.state;
+    // The listeners come first, and a busy server has very many connections.
+    if (digits !== undefined && !isWaiting && !table.isUdp) break;
+    if (!isWaiting || !ports.has(Number(`0x${digits}`))) continue;
+    listeners.push(listenerOf(table, { ...socketTablePlace(local), user: Number(user), inode: Number(inode) }));
   }
   return listeners;
 }

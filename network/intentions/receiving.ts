@@ -1,7 +1,6 @@
 // The doors and places of the instances that one service has on this machine, and which of them are guarded. Pure.
 
 import { memberTest } from '../../common/host/network.ts';
-import { grouped } from '../../common/runtime/grouped.ts';
 import { type Endpoint, endpointKey, isAdmittedAt } from '../../registry/records/intentions/guard-records.ts';
 import { distinct, programsOf } from './callers.ts';
 import { gapsOf, heldTest } from './gaps.ts';
@@ -73,7 +72,7 @@ export function receiving(machine: MachineFacts, known: KnownService, holders: H
   };
   const ownerHere = (claim: Claim): unknown => isAway(claim) || ownerOf(claim);
   const alike = (claims: readonly Claim[], keyOf: (claim: Claim) => unknown): Claim[][] => [
-    ...grouped(claims, keyOf).values(),
+    ...Map.groupBy(claims, keyOf).values(),
   ];
   // A machine that filters one place filters all older ones, so places with as many machines have the same.
   const ofPlaces = alike(

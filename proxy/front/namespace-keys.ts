@@ -2,7 +2,6 @@
 // see. Ranges stay within the prefix, as with etcd's client/v3/namespace.
 
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { cached } from '../../common/runtime/cached.ts';
 import type {
   Compare,
   DeleteRangeResponse,
@@ -97,11 +96,11 @@ export class NamespaceKeys {
   }
 
   stripKvs(kvs: readonly KeyValue[]): KeyValue[] {
-    return cached(this.#ownKvs, kvs, () => kvs.map((kv) => this.stripKv(kv)));
+    return this.#ownKvs.getOrInsertComputed(kvs, () => kvs.map((kv) => this.stripKv(kv)));
   }
 
   stripEvents(events: readonly Event[]): Event[] {
-    return cached(this.#ownEvents, events, () =>
+    return this.#ownEvents.getOrInsertComputed(events, () =>
       events.map((event) => ({ ...event, kv: this.stripKv(event.kv), prevKv: this.stripKv(event.prevKv) })),
     );
   }

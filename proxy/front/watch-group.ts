@@ -4,7 +4,6 @@
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { consumeStream, type StreamHandle } from '../../common/client/service-stream.ts';
-import { cached } from '../../common/runtime/cached.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import {
   RangeRequest,
@@ -160,7 +159,7 @@ export class WatchGroup {
   }
 
   #admitIfPermitted(shared: SharedWatch, follower: Follower): void {
-    const check = cached(this.#checks, shared, () =>
+    const check = this.#checks.getOrInsertComputed(shared, () =>
       this.#checkPermission(shared).finally(() => this.#checks.delete(shared)),
     );
     shared.addIf(check, follower);

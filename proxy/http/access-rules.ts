@@ -2,7 +2,6 @@
 // has listed. Everything else is refused, so that the port is no open proxy.
 
 import { isIP } from 'node:net';
-import { cached } from '../../common/runtime/cached.ts';
 import { labelsBefore, parseServiceName, type ServiceName } from '../../registry/records/names/service-name.ts';
 import type { Target } from '../attempts/work.ts';
 import type { Refusal } from './refusal.ts';
@@ -57,7 +56,7 @@ export class AccessRules {
   #read(host: string): ServiceName | false {
     if (this.#names.size >= cachedMax) this.#names.clear();
     const name = labelsBefore(host, this.#domains) && parseServiceName(host, this.#domains);
-    return cached(this.#names, host, () => typeof name === 'object' && name);
+    return this.#names.getOrInsertComputed(host, () => typeof name === 'object' && name);
   }
 
   #allows(host: string): boolean {

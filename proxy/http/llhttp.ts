@@ -2,7 +2,7 @@
 // version is pinned, so every Node.js reads the same bytes in the same way. This file only calls
 // llhttp's C interface (llhttp.h); request-parser.ts decides what the parts of a request mean.
 
-import Module from 'node:module';
+import { requireBeside } from '../../common/runtime/module-beside.ts';
 import type { FieldLines } from './field-lines.ts';
 
 export interface LlhttpHead {
@@ -139,7 +139,7 @@ class Machine {
         return HPE_PAUSED;
       },
     };
-    const code: Buffer = Module.createRequire(import.meta.url)('./llhttp-code.cjs');
+    const code: Buffer = requireBeside(import.meta.url, 'llhttp-code.cts');
     this.library = new WebAssembly.Instance(new WebAssembly.Module(code), { env }).exports;
     this.#input = this.library.malloc(inputBytesMax);
   }

@@ -3,7 +3,6 @@
 
 import { exponentialBuckets, type Histogram, type MetricsRegistry, seriesMax } from '../../common/metrics/metrics.ts';
 import { SeriesAges } from '../../common/metrics/series-ages.ts';
-import { cached } from '../../common/runtime/cached.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Balancer } from '../balance/balancer.ts';
 import type { InstanceLoad } from '../balance/instance-load.ts';
@@ -56,7 +55,7 @@ export function registerInstanceMetrics(
   });
   const known = latencies.cache<Histogram>();
   const histogramOf = (service: string): Histogram => latencies.with(service);
-  return ({ service }, latencyMs) => cached(known, service, histogramOf).observe(latencyMs / 1000);
+  return ({ service }, latencyMs) => known.getOrInsertComputed(service, histogramOf).observe(latencyMs / 1000);
 }
 
 /** An instance has a load for each of its ports. */

@@ -3,7 +3,6 @@
 
 import type { Rules } from '../../access/acl/rights.ts';
 import { seenWith } from '../../access/acl/sight.ts';
-import { cached } from '../../common/runtime/cached.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { FairShare, type Holder } from '../../common/runtime/limits/fair-share.ts';
 import { resolveDirect } from '../../registry/direct/direct-list.ts';
@@ -120,7 +119,7 @@ export class NameFeeds {
   ): OpenFeed | undefined {
     const key = `${limits?.digest ?? ''} ${name}`;
     if (!this.#feeds.has(key) && !this.limit.admits(holder)) return undefined;
-    const shared = cached(this.#feeds, key, () => {
+    const shared = this.#feeds.getOrInsertComputed(key, () => {
       const release = this.limit.take(holder)!;
       const feed = new NameFeed(name, limits, { ...this.#options, onChange: (it) => this.#tell(it) });
       const close = (leaving: FeedReader): void => {

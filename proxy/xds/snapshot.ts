@@ -1,6 +1,5 @@
 // The resources of one name at one moment. All streams that ask for the name share them, so each is encoded once.
 
-import { cached } from '../../common/runtime/cached.ts';
 import { directList, type ListSources, type Target, targetsOf } from '../../registry/direct/direct-list.ts';
 import type { DirectQuery } from '../../registry/direct/direct-name.ts';
 import { type InstanceList, listOf } from '../../registry/direct/holding.ts';
@@ -58,7 +57,7 @@ export class Snapshot {
   /** `client`: the number of a subset, for a gRPC program. */
   subsetFor(client: number | 'envoy'): Subset {
     const isWhole = this.resolution.ranked.reduce((sum, { passing }) => sum + passing, 0) <= grpcInstancesMax;
-    return cached(this.#subsets, isWhole && client !== 'envoy' ? 0 : client, (variant) => {
+    return this.#subsets.getOrInsertComputed(isWhole && client !== 'envoy' ? 0 : client, (variant) => {
       const subset = variant === 'envoy' ? {} : { count: grpcInstancesMax, variant };
       const targets = directList(this.#options, this.resolution, subset);
       const endpoints = endpointsOf(this.#name, targets, variant === 'envoy');

@@ -1,7 +1,6 @@
 // The two gRPC methods of the xDS port: discovery and load reports. This file admits streams within the limits, joins
 // those of one connection, and tells them about changes that concern all names.
 
-import { cached } from '../../common/runtime/cached.ts';
 import { FairShare } from '../../common/runtime/limits/fair-share.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { type Call, failedStream, type Inbound, type Outbound } from '../../common/wire/api/call.ts';
@@ -200,7 +199,7 @@ export class XdsServer {
   }
 
   #connectionOf(call: Call): Connection {
-    return cached(this.#connections, call.connection!, () => ({
+    return this.#connections.getOrInsertComputed(call.connection!, () => ({
       client: undefined,
       streams: new Set(),
       reports: new Set(),

@@ -1,7 +1,6 @@
 // The instances that have left a catalog lately. A name that has just lost its last instance is empty, and not unknown:
 // HAProxy keeps the servers of an unknown name, and Traefik gives the requests of an unknown service to another router.
 
-import { cached } from '../../common/runtime/cached.ts';
 import type { InstanceEntry } from './selection.ts';
 import { ServiceEntry } from './service-entry.ts';
 
@@ -23,7 +22,11 @@ export class Departures {
     if (this.#seen.has(key)) return;
     if (this.#seen.size >= periodInstancesMax) this.endPeriod();
     this.#seen.add(key);
-    cached(this.#periods[0]!, label, () => new ServiceEntry(label, name)).put(undefined, member.instance, member);
+    this.#periods[0]!.getOrInsertComputed(label, () => new ServiceEntry(label, name)).put(
+      undefined,
+      member.instance,
+      member,
+    );
   }
 
   endPeriod(): void {

@@ -3,7 +3,6 @@
 // then follows every change. Services whose names have the same DNS label share an entry, and
 // `named` tells them apart.
 
-import { cached } from '../../common/runtime/cached.ts';
 import { givenNameOf, type Instance } from '../records/instances/instance.ts';
 import { protocolOf } from '../records/instances/named-ports.ts';
 import { portViews } from '../records/instances/port-views.ts';
@@ -247,7 +246,7 @@ class GroupIndex {
   replace(before: InstanceEntry | undefined, after: InstanceEntry | undefined): void {
     const left = new Set(before === undefined ? [] : this.#namesOf(before.instance));
     for (const name of new Set(after === undefined ? [] : this.#namesOf(after.instance))) {
-      const group = cached(this.#groups, name, () => new Group());
+      const group = this.#groups.getOrInsertComputed(name, () => new Group());
       group.replace(left.delete(name) ? before : undefined, after);
     }
     for (const name of left) {

@@ -8,7 +8,6 @@
 // writes `registry/held/web/…` -> web-1 is held. Without it, `registry/progress` = 9 deletes web-1.
 // If a snapshot lacks web-1, it stays in the same way, unless that shows a decision or a goodbye.
 
-import { grouped } from '../../common/runtime/grouped.ts';
 import { Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Hold, Instance } from '../records/instances/instance.ts';
 import { instanceRecords } from '../records/instances/instance-value.ts';
@@ -234,7 +233,7 @@ export class SilentInstances {
 
   #keptWithoutRoom({ entries, store }: WithoutRoom): ReadonlySet<Key> {
     const known = [...this.#undecided.keys()].filter((key) => entries.registered(key) !== undefined);
-    const kept = [...grouped(known, (key) => entries.serviceOf(key)!)].flatMap(([service, keys]) => {
+    const kept = [...Map.groupBy(known, (key) => entries.serviceOf(key)!)].flatMap(([service, keys]) => {
       const all = Array.from(service.whole().members(), ({ instance }) => instance);
       const isKept = wouldBeHeld({ all, waiting: keys.map((key) => entries.registered(key)!) }, store);
       return keys.filter((key) => isKept(entries.registered(key)!));

@@ -1,7 +1,6 @@
 // All direct clients of one process, and those of the last process that have not returned yet. This file tells drains
 // which of them may still use an instance that is leaving. DESIGN.md has the rules.
 
-import { cached } from '../../common/runtime/cached.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { Instance, InstanceStatus } from '../records/instances/instance.ts';
@@ -159,10 +158,15 @@ export class DirectClients {
     const rows = new Map<string, Omit<Doubt, 'calls'> & { calls: number; names: string[] }>();
     const statuses = new Map<Instance, InstanceStatus | 'gone'>();
     const statusOf = (instance: Instance) =>
-      cached(statuses, instance, () => resolver.present(instance)?.status ?? 'gone');
+      statuses.getOrInsertComputed(instance, () => resolver.present(instance)?.status ?? 'gone');
     const note = (name: string, { calls = 1, instance, state }: Doubt): void => {
       if (statusOf(instance) !== 'draining' && statusOf(instance) !== 'gone') return;
-      const row = cached(rows, `${state} ${reportedKey(instance)}`, () => ({ instance, state, calls: 0, names: [] }));
+      const row = rows.getOrInsertComputed(`${state} ${reportedKey(instance)}`, () => ({
+        instance,
+        state,
+        calls: 0,
+        names: [],
+      }));
       row.calls += state === 'unreported' ? 0 : calls;
       row.names.push(name);
     };

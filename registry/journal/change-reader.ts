@@ -3,7 +3,6 @@
 // (a new lease after a restart, the text of a check) is no entry.
 
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
-import { grouped } from '../../common/runtime/grouped.ts';
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { defaultPrefix } from '../records/declaration.ts';
 import { keyOfDrained, nodeDrainRecords } from '../records/drains/drained-instances.ts';
@@ -99,7 +98,7 @@ export class ChangeReader {
   read(events: readonly Event[], timeOf: (revision: number) => ChangeTime): JournalEntry[] {
     // A mark changes the states of later entries only.
     const hasMark = events.some(({ kv }) => keyOfDrained(String(kv?.key), this.#prefix) !== undefined);
-    const parts = hasMark ? grouped(events, ({ kv }) => kv?.modRevision).values() : [events];
+    const parts = hasMark ? Map.groupBy(events, ({ kv }) => kv?.modRevision).values() : [events];
     return [...parts].flatMap((part) => this.#read(part, timeOf));
   }
 

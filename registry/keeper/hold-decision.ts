@@ -5,7 +5,6 @@
 
 import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { grouped } from '../../common/runtime/grouped.ts';
 import { hasMarkHint } from '../records/drains/drained-instances.ts';
 import type { Instance } from '../records/instances/instance.ts';
 import { parseInstance, servicePrefix } from '../records/layouts/key-layout.ts';
@@ -44,7 +43,7 @@ export async function lossesToHold(question: HoldQuestion, context: TermContext)
   const { earlier, expiredKeys, inherited, lost, revision, rules } = question;
   const evidence = new Evidence(context, evidenceMs);
   const leases = new LeaseWatch(context.service, evidence, longestTtl(lost));
-  const heldBefore = grouped(inherited, ({ service }) => service);
+  const heldBefore = Map.groupBy(inherited, ({ service }) => service);
   const decide = async (name: string, losses: readonly Loss[], isInView: View): Promise<readonly Loss[]> => {
     // `Evidence` logs the cause.
     const now = await readPresent({ name, revision: 0, heard: revision }, evidence, context).catch(() => undefined);
@@ -74,7 +73,7 @@ export async function lossesToHold(question: HoldQuestion, context: TermContext)
     const expired = await leases.fadingAmong(missing.map(({ lease }) => lease));
     return isHeld({ ...counts, vanished: counts.vanished + expired, fading }) ? vanished : [];
   };
-  const decisions = [...grouped(lost, serviceOf)].flatMap(([name, losses]) => {
+  const decisions = [...Map.groupBy(lost, serviceOf)].flatMap(([name, losses]) => {
     const split = rules.splitOf(name);
     return split === undefined ? Promise.resolve(losses) : viewsOf(split).map((view) => decide(name, losses, view));
   });

@@ -2,7 +2,6 @@
 // is done or the term is over. hold-instances.ts decides when a hold begins and ends. The lease of
 // a record tells one hold of an instance from the next.
 
-import { grouped } from '../../common/runtime/grouped.ts';
 import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
@@ -114,7 +113,7 @@ export class Holds {
   async begin(losses: readonly Loss[], isWanted: (loss: Loss) => boolean): Promise<readonly Loss[]> {
     const { service } = this.#options;
     const held: Loss[] = [];
-    for (const [ttl, group] of grouped(losses, holdSeconds)) {
+    for (const [ttl, group] of Map.groupBy(losses, holdSeconds)) {
       let leaseId: bigint | undefined;
       for (const part of callsOf(group, (loss) => Buffer.byteLength(holdRecords.format(recordOf(loss, 0))))) {
         await duringTerm(this.#options, 'hold instances', async () => {

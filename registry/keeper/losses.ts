@@ -1,7 +1,6 @@
 // Instances whose leases have expired. The keeper remembers them for one lease time, to notice that
 // most of a service vanishes one by one.
 
-import { grouped } from '../../common/runtime/grouped.ts';
 import type { Instance } from '../records/instances/instance.ts';
 import type { SilentAgent } from '../records/leases/held-record.ts';
 import type { LeaseRecord } from '../records/leases/lease-record.ts';
@@ -43,7 +42,7 @@ export class RecentLosses {
     for (const [key, { atMs, lease }] of this.#losses) {
       if (atMs + lease.ttlSeconds * 1000 < nowMs || this.#losses.size > lossesMax) this.#losses.delete(key);
     }
-    return grouped(this.#losses.values(), serviceOf);
+    return Map.groupBy(this.#losses.values(), serviceOf);
   }
 }
 

@@ -3,7 +3,6 @@
 // tag is removed from the record of the hold, and returns only with the instance's agent.
 
 import { copyOfKeyValue } from '../../common/client/watch/event-copy.ts';
-import { grouped } from '../../common/runtime/grouped.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { EventEventType } from '../../common/wire/api/generated/messages.ts';
@@ -54,7 +53,7 @@ export class YieldTags implements Duty {
       if (this.#holds.has(key)) written.add(this.#holds.get(key)!.instance.service);
     }
     for (const { after, subject } of changes) if (after && subject.kind === 'instance') written.add(subject.service);
-    for (const [name, holds] of grouped(this.#holds.values(), ({ instance }) => instance.service)) {
+    for (const [name, holds] of Map.groupBy(this.#holds.values(), ({ instance }) => instance.service)) {
       if (isFresh || written.has(name)) await this.#yield(holds, await this.#registeredTags(name), term);
     }
     this.#isLoaded = true;

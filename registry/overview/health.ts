@@ -1,8 +1,6 @@
 // How each service and each host is doing. `status`, `doctor`, `service list`, the dashboard and the
 // metrics collect the same facts, and take their verdicts from here. Pure; DESIGN.md has the rules.
 
-import { cached } from '../../common/runtime/cached.ts';
-import { grouped } from '../../common/runtime/grouped.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import { goneForMs } from '../journal/explanation.ts';
 import type { Instance } from '../records/instances/instance.ts';
@@ -39,11 +37,11 @@ const denialsByFacts = new WeakMap<HealthFacts, ReadonlyMap<string, readonly Den
 
 /** By label: the services that running hosts define, and may not register. */
 function denialsOf(facts: HealthFacts): ReadonlyMap<string, readonly DeniedService[]> {
-  return cached(denialsByFacts, facts, () => {
+  return denialsByFacts.getOrInsertComputed(facts, () => {
     const all = [...facts.catalog.nodes()].flatMap(({ name, problems = [] }) =>
       problems.flatMap(deniedServices).map((service) => ({ service, node: name })),
     );
-    return grouped(all, ({ service }) => labelOfService(service));
+    return Map.groupBy(all, ({ service }) => labelOfService(service));
   });
 }
 

@@ -9,7 +9,6 @@
 //     b         another zone    1         1
 //     c         dc2             2         1
 
-import { grouped } from '../../common/runtime/grouped.ts';
 import type { Instance } from '../records/instances/instance.ts';
 import { reportedKey } from '../records/reports/proxy-reports.ts';
 import { noSplit } from '../records/routing/split.ts';
@@ -50,7 +49,7 @@ export function allotmentsOf({ ranked }: Pick<Known, 'ranked'>, options: Allotme
     }
     members.sort((a, b) => a.mark - b.mark);
     // A reserve comes after the others of its priority, and is then divided by its weights.
-    const levels = grouped(sharesOf(members, split), ({ priority, share }) => `${priority} ${share === 0}`);
+    const levels = Map.groupBy(sharesOf(members, split), ({ priority, share }) => `${priority} ${share === 0}`);
     for (const portions of levels.values()) {
       const level = portions[0]!.share === 0 ? sharesOf(portions[0]!.members, noSplit) : portions;
       const priority = (allotments.at(-1)?.priority ?? -1) + 1;

@@ -1,7 +1,6 @@
 // Which instances of a service a client asks for, and which of them the policy for warnings and the
 // split let it have. Pure.
 
-import { cached } from '../../common/runtime/cached.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import { emptySelection, type InstanceEntry, partOf, type Selection, versioned } from '../catalog/selection.ts';
 import type { ServiceEntry } from '../catalog/service-entry.ts';
@@ -111,15 +110,17 @@ const admitted = new WeakMap<Selection, { readonly version: number; readonly byR
 export function withWarnings(all: Selection, policy: ServicePolicy, isLastResort: boolean): Selection {
   if (all.traits.warnings === 0) return all;
   if (admitted.get(all)?.version !== all.version) admitted.set(all, { version: all.version, byRules: new Map() });
-  return cached(admitted.get(all)!.byRules, `${policy.warning} ${policy.nodeWarning} ${isLastResort}`, () => {
-    const admit = (member: InstanceEntry): InstanceEntry => {
-      const rule = member.instance.status === 'warning' ? warningRuleOf(policy, member.instance) : 'skip';
-      const isAdmitted = rule === 'use' || (rule === 'last' && isLastResort);
-      return isAdmitted ? { ...member, instance: { ...member.instance, isAdmitted } } : member;
-    };
-    const members = Array.from(all.members(), admit);
-    return members.some(({ instance }) => instance.isAdmitted) ? partOf(all, members) : all;
-  });
+  return admitted
+    .get(all)!
+    .byRules.getOrInsertComputed(`${policy.warning} ${policy.nodeWarning} ${isLastResort}`, () => {
+      const admit = (member: InstanceEntry): InstanceEntry => {
+        const rule = member.instance.status === 'warning' ? warningRuleOf(policy, member.instance) : 'skip';
+        const isAdmitted = rule === 'use' || (rule === 'last' && isLastResort);
+        return isAdmitted ? { ...member, instance: { ...member.instance, isAdmitted } } : member;
+      };
+      const members = Array.from(all.members(), admit);
+      return members.some(({ instance }) => instance.isAdmitted) ? partOf(all, members) : all;
+    });
 }
 
 const divided = new WeakMap<Selection, { readonly version: number; readonly selection: Selection }>();

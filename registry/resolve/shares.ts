@@ -8,7 +8,6 @@
 //     b         -       3       70/80 * 3/4
 //     c         -       1       70/80 * 1/4
 
-import { grouped } from '../../common/runtime/grouped.ts';
 import { type Instance, weightOf } from '../records/instances/instance.ts';
 import { remainderOf, type Split, tagShareOf } from '../records/routing/split.ts';
 
@@ -48,7 +47,7 @@ export function sharesOf<T extends Candidate>(candidates: readonly T[], split: S
 
 /** Groups by priority, the best first. */
 export function byPriority<T extends Candidate>(candidates: readonly T[]): readonly (readonly T[])[] {
-  const groups = grouped(candidates, ({ instance }) => instance.priority);
+  const groups = Map.groupBy(candidates, ({ instance }) => instance.priority);
   return [...groups].sort(([a], [b]) => a - b).map(([, equals]) => equals);
 }
 
@@ -60,7 +59,7 @@ export function bestOf<T extends Candidate>(candidates: readonly T[]): readonly 
 
 function portionsOf<T extends Candidate>(candidates: readonly T[], split: Split): Portion<T>[] {
   const { priority } = candidates[0]!.instance;
-  const parts = [...grouped(candidates, ({ instance }) => tagShareOf(instance, split))]
+  const parts = [...Map.groupBy(candidates, ({ instance }) => tagShareOf(instance, split))]
     .filter(([listed]) => listed?.percent !== 0)
     .map(([listed, members]) => ({ members, ...(listed ?? { tag: '', percent: remainderOf(split) }) }));
   const percentSum = parts.reduce((sum, { percent }) => sum + percent, 0);

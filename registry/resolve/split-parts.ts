@@ -1,7 +1,6 @@
 // The parts into which a split divides a service, and the instances that it leaves to clients. The
 // remainder is the part whose tag is empty. Pure.
 
-import { grouped } from '../../common/runtime/grouped.ts';
 import { type Instance, isServing } from '../records/instances/instance.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
 import { policyDefaults, type ServicePolicy, warningRuleOf } from '../records/routing/service-policy.ts';
@@ -35,7 +34,7 @@ export function emptiedServices(split: Split, instances: readonly Instance[]): s
 }
 
 export function byService(instances: readonly Instance[]): ReadonlyMap<string, Instance[]> {
-  return grouped(instances, ({ service }) => labelOfService(service));
+  return Map.groupBy(instances, ({ service }) => labelOfService(service));
 }
 
 /** Datacenters and priorities choose before the split does. */

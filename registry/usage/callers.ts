@@ -2,7 +2,6 @@
 // nobody asks for. Whether a name exists is decided here, by the registry of now. Pure.
 
 import { editDistance, nearestNames } from '../../common/config/nearest.ts';
-import { cached } from '../../common/runtime/cached.ts';
 import type { Instance } from '../records/instances/instance.ts';
 import { usageAgeMaxMs } from '../records/lifetimes.ts';
 import { labelOfService, namesBelow } from '../records/names/dns-label.ts';
@@ -256,8 +255,8 @@ export class UsageIndex {
     for (const record of records) {
       for (const use of [...record.uses, ...record.missing].filter(counts)) {
         const sighting = sightingOf(use, record, remote, nowMs);
-        cached(this.#sightings, use.name, () => []).push(sighting);
-        if (use.alias !== undefined) cached(this.#byAlias, use.alias, () => []).push(sighting);
+        this.#sightings.getOrInsert(use.name, []).push(sighting);
+        if (use.alias !== undefined) this.#byAlias.getOrInsert(use.alias, []).push(sighting);
       }
     }
   }

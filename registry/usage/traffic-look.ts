@@ -104,6 +104,10 @@ export class TrafficLook {
     await this.#lease.revoke(timeoutMs).catch(() => {}); // otherwise, it expires
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   /** Only new reports count: a stored one may be of a proxy that has died. */
   #watch(): Watcher {
     const { clock, label, random, service } = this.#options;

@@ -5,7 +5,6 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { FollowedKeys } from '../../common/client/watch/follow-keys.ts';
 import { WatchStream } from '../../common/client/watch/watch-stream.ts';
 import { storeWithin } from '../../common/records/record-keys.ts';
-import { cached } from '../../common/runtime/cached.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { inBackground } from '../../common/wire/api/background-call.ts';
@@ -112,16 +111,13 @@ export class TrafficReporter {
   /** Undefined while nobody looks at its service. */
   #countsOf(instance: Instance): Counts | undefined {
     const meter = this.#meters.size === 0 ? undefined : this.#meters.get(labelOfService(instance.service));
-    return (
-      meter &&
-      cached(meter.counts, reportedKey(instance), () => ({
-        instance,
-        requests: 0,
-        failed: 0,
-        inspected: 0,
-        latencies: {},
-      }))
-    );
+    return meter?.counts.getOrInsertComputed(reportedKey(instance), () => ({
+      instance,
+      requests: 0,
+      failed: 0,
+      inspected: 0,
+      latencies: {},
+    }));
   }
 
   close(): void {

@@ -3,14 +3,14 @@
 // shared with RocksDB, can spare.
 
 import { Worker } from 'node:worker_threads';
+import { moduleBeside } from '../../common/runtime/module-beside.ts';
 import type { PasswordReply, PasswordRequest } from './password-worker.ts';
 import type { Hasher } from './passwords.ts';
 
 export function passwordThread(): Hasher {
   let worker: Worker | undefined;
   const ask = (request: PasswordRequest): Promise<PasswordReply> => {
-    // tsc rewrites import specifiers, not URLs, so this must be the compiled name.
-    worker ??= new Worker(new URL('./password-worker.js', import.meta.url), { name: 'passwords', execArgv: [] });
+    worker ??= new Worker(moduleBeside(import.meta.url, 'password-worker.ts'), { name: 'passwords', execArgv: [] });
     const asked = worker;
     return new Promise((resolve, reject) => {
       const over = (): void => {

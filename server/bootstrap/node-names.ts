@@ -16,7 +16,6 @@ const triesMax = 2;
 
 type Resolver = promises.Resolver;
 
-/** For one lookup: in Node.js 20.19.0, a resolver has a cache, which keeps an empty answer for an hour. */
 function newResolver(server?: string): Resolver {
   const resolver = new promises.Resolver({ timeout: answerMs, tries: triesMax });
   if (server !== undefined) resolver.setServers([server]);

@@ -5,6 +5,7 @@ import type { ClientFiles } from '../../access/trust/machine-files.ts';
 import type { LogLine } from '../../common/log-feed.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
+import { moduleBeside } from '../../common/runtime/module-beside.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { ListedTask } from '../../common/runtime/tasks/task-list.ts';
 import type { HealthCounts } from '../../registry/health-counter.ts';
@@ -42,8 +43,7 @@ export function startKeeperThread(
     for (const task of failing) tasks?.add(task);
   };
   const start = (): void => {
-    // tsc rewrites import specifiers, not URLs, so this must be the compiled name.
-    worker = new Worker(new URL('./keeper-worker.js', import.meta.url), {
+    worker = new Worker(moduleBeside(import.meta.url, 'keeper-worker.ts'), {
       name: 'keeper',
       execArgv: [],
       workerData: settings,

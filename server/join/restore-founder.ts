@@ -69,17 +69,13 @@ export async function discardMember(dataDir: string, walDir: string): Promise<vo
 }
 
 async function authorityIn(path: string): Promise<Authority | undefined> {
-  const file = await openFileAccess(path);
-  try {
-    await checkHash(file).catch((error: unknown) => {
-      throw new Error(`it is incomplete, damaged, or no snapshot: ${messageOf(error)}`, { cause: error });
-    });
-    let value: Buffer | undefined;
-    for await (const { isDeletion, key, kv } of keyChangesOf(file)) {
-      if (key === authorityRecord.key()) value = isDeletion ? undefined : Buffer.from(kv.value);
-    }
-    return authorityRecord.parse(value);
-  } finally {
-    await file.close();
+  await using file = await openFileAccess(path);
+  await checkHash(file).catch((error: unknown) => {
+    throw new Error(`it is incomplete, damaged, or no snapshot: ${messageOf(error)}`, { cause: error });
+  });
+  let value: Buffer | undefined;
+  for await (const { isDeletion, key, kv } of keyChangesOf(file)) {
+    if (key === authorityRecord.key()) value = isDeletion ? undefined : Buffer.from(kv.value);
   }
+  return authorityRecord.parse(value);
 }

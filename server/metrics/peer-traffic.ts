@@ -1,8 +1,6 @@
 // Traffic between this member and each of the others: log appends and round trips, for metrics and
 // the v2 statistics.
 
-import { cached } from '../../common/runtime/cached.ts';
-
 /**
  * Statistics of round trips, in milliseconds. The deviation uses Welford's method, which stays
  * precise for large sums.
@@ -48,7 +46,7 @@ export class PeerTraffic {
   }
 
   roundTrip(member: bigint, tookMs: number): void {
-    const latency = cached(this.#latencies, member, () => new Latency());
+    const latency = this.#latencies.getOrInsertComputed(member, () => new Latency());
     latency.add(tookMs);
   }
 

@@ -5,7 +5,7 @@
 // still live at the hashed one, and all later changes. If no key is live there, it covers those
 // that were live at the compact revision, as etcd's does.
 
-import { crc32c } from '../../common/snapshot/crc32c.ts';
+import { crc32c } from 'node:zlib';
 import { buckets } from '../../common/snapshot/etcd-schema.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import type { Row } from '../storage/key-value-store.ts';

@@ -7,7 +7,8 @@ import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { BoltDamaged, BoltReader } from '../../common/snapshot/bbolt/bolt-reader.ts';
-import { type OpenFile, openFileAccess } from '../../common/snapshot/bbolt/file-access.ts';
+import { openFileAccess } from '../../common/snapshot/bbolt/file-access.ts';
+import type { RandomAccess } from '../../common/snapshot/bbolt/random-access.ts';
 import { checkHash, hasHash, withoutHash } from '../../common/snapshot/integrity-hash.ts';
 import type { RestoreReport, RestoreRequest } from '../../common/snapshot/restore.ts';
 import { encode } from '../../common/wire/protobuf/codec.ts';
@@ -45,22 +46,18 @@ export async function restoreSnapshot(
 ): Promise<RestoreReport> {
   const cluster = await plan(request, environment);
   const dataDir = request.dataDir === '' ? `${request.name}.rollcall` : request.dataDir;
-  const file = await orStartError(openFileAccess(request.file));
+  await using file = await orStartError(openFileAccess(request.file));
+  if (!request.skipHashCheck) await orStartError(checkHash(file));
+  const place = await makeDataDirectory(dataDir, request.walDir);
   try {
-    if (!request.skipHashCheck) await orStartError(checkHash(file));
-    const place = await makeDataDirectory(dataDir, request.walDir);
-    try {
-      const { hasAuthentication: _, ...read } = await fill(place, cluster, file, request.bumpRevision ?? 0);
-      await writeLog(place, cluster, request.bumpRevision === undefined ? environment.clock.wallMs() : undefined);
-      if (!hasHash(file.size)) read.warnings.push(withoutHashWarning);
-      const { memberId, clusterId } = cluster.identity;
-      return { dataDir: place.directory.root, memberId, clusterId, ...read };
-    } catch (error) {
-      await place.discard();
-      throw error;
-    }
-  } finally {
-    await file.close();
+    const { hasAuthentication: _, ...read } = await fill(place, cluster, file, request.bumpRevision ?? 0);
+    await writeLog(place, cluster, request.bumpRevision === undefined ? environment.clock.wallMs() : undefined);
+    if (!hasHash(file.size)) read.warnings.push(withoutHashWarning);
+    const { memberId, clusterId } = cluster.identity;
+    return { dataDir: place.directory.root, memberId, clusterId, ...read };
+  } catch (error) {
+    await place.discard();
+    throw error;
   }
 }
 
@@ -91,7 +88,7 @@ async function plan(request: RestoreRequest, { clock, log }: RestoreEnvironment)
 async function fill(
   place: NewDataDirectory,
   cluster: NewCluster,
-  file: OpenFile,
+  file: RandomAccess,
   bumpRevision: number,
 ): Promise<ReadSnapshot> {
   const store = await place.directory.openStore(openRocksdbStore);

@@ -1,7 +1,6 @@
 // Turns Consul's rows into our instances and nodes. Pure. Whatever changes in Consul while nothing
 // happens, such as the output of a passing check, is left out, so that an idle bridge writes nothing.
 
-import { grouped } from '../../common/runtime/grouped.ts';
 import {
   checksMax,
   type InstanceCheck,
@@ -50,7 +49,7 @@ export function importedInstance(entry: ConsulEntry): SourceInstance {
 
 /** The records of Consul's own nodes, by name. One that readers would refuse is left out. */
 export function importedNodes(nodes: Iterable<ConsulNode>, checks: Iterable<ConsulCheck>): ReadonlyMap<string, string> {
-  const checksOf = grouped(checks, (check) => check.Node);
+  const checksOf = Map.groupBy(checks, (check) => check.Node);
   const records = new Map<string, string>();
   for (const { Address, ID = '', Meta, Node: name, TaggedAddresses } of nodes) {
     if (isExported(Meta) || segmentProblem('node', name) !== undefined) continue;

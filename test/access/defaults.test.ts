@@ -58,7 +58,7 @@ test('by default, every role listens on loopback only', async (t) => {
 });
 
 test('every dependency is locked by its hash, and no further one has an install script', (t) => {
-  const lock = readFileSync(join(import.meta.dirname, '..', '..', '..', 'package-lock.json'), 'utf8');
+  const lock = readFileSync(join(import.meta.dirname, '..', '..', 'package-lock.json'), 'utf8');
   const { packages } = JSON.parse(lock) as {
     packages: Record<string, { integrity?: string; hasInstallScript?: true }>;
   };

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
 import type { Declaration } from '../../common/runtime/route-declaration.ts';
 
-export const page = join(import.meta.dirname, '..', '..', '..', 'docs', 'reference', 'access.md');
+export const page = join(import.meta.dirname, '..', '..', 'docs', 'reference', 'access.md');
 
 /** Each table must stand between `<!-- NAME -->` and `<!-- end -->`. */
 export function checkPage(t: ExecutionContext, tables: Readonly<Record<string, string>>): void {

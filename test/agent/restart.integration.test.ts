@@ -261,7 +261,7 @@ test('a copied data directory does not end the registrations of the original', a
 
 test('the systemd unit leaves the registrations at a restart and takes them back at a stop', async (t) => {
   const { etcd, start, holds } = await host(t);
-  const unit = await readFile(join(import.meta.dirname, '../../../deploy/systemd/rollcall-agent.service'), 'utf8');
+  const unit = await readFile(join(import.meta.dirname, '../../deploy/systemd/rollcall-agent.service'), 'utf8');
   const [, command] = /^ExecStop=\+\/bin\/sh -c '(.*)'$/m.exec(unit) ?? [];
   const bin = await temporaryDirectory(t);
   const systemctl = join(bin, 'systemctl');

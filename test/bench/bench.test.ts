@@ -28,7 +28,7 @@ class Bench {
       TMPDIR: this.#temporary,
       PATH: `${this.directory}${delimiter}${process.env.PATH}`,
     };
-    this.#child = spawn(process.execPath, [join(import.meta.dirname, 'bench.js'), ...args], {
+    this.#child = spawn(process.execPath, [join(import.meta.dirname, 'bench.ts'), ...args], {
       env,
       stdio: ['ignore', 'ignore', 'pipe'],
     });

@@ -1,10 +1,10 @@
 // The least that a Node.js program can do in the place of a role. Its figures are the limit that
 // tuning can approach with Node's sockets.
 //
-//   limit-server.js relay PORT INSTANCE-PORT [INSTANCE-HOST]
+//   limit-server.ts relay PORT INSTANCE-PORT [INSTANCE-HOST]
 //                                              passes bytes on, without looking at them
-//   limit-server.js http PORT BYTES            node:http with one fixed response, at the end of the turn
-//   limit-server.js dns PORT                   returns each query as its response, in batches
+//   limit-server.ts http PORT BYTES            node:http with one fixed response, at the end of the turn
+//   limit-server.ts dns PORT                   returns each query as its response, in batches
 
 import { createServer as createHttpServer } from 'node:http';
 import { connect, createServer } from 'node:net';

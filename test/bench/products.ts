@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { hostFlags, nodeFlag, serverFlags } from '../../deploy/package/node-flag.ts';
 
-export const root = join(import.meta.dirname, '..', '..', '..');
+export const root = join(import.meta.dirname, '..', '..');
 
 export interface Product {
   readonly name: 'rollcall' | 'etcd' | 'dnsmasq' | 'haproxy' | 'nginx' | 'consul' | 'ceiling' | 'limit';
@@ -43,14 +43,14 @@ export const consul: Product = { name: 'consul', command: 'consul', prefix: [] }
 export const canned: Product = {
   name: 'ceiling',
   command: process.execPath,
-  prefix: [join(import.meta.dirname, 'canned-server.js')],
+  prefix: [join(import.meta.dirname, 'canned-server.ts')],
 };
 
 /** The least that a Node.js program can do in Rollcall's place. */
 export const limit: Product = {
   name: 'limit',
   command: process.execPath,
-  prefix: [join(import.meta.dirname, 'limit-server.js')],
+  prefix: [join(import.meta.dirname, 'limit-server.ts')],
 };
 
 export function rollcallVersion(): string {

@@ -5,15 +5,15 @@ import test from 'ava';
 import { temporaryDirectory } from '../harness/rollcall.ts';
 import { describe, describeProfiles, profiledRollcall } from './profile.ts';
 
-const inDist = (path: string): string => pathToFileURL(join(import.meta.dirname, '..', '..', path)).href;
+const inProject = (path: string): string => pathToFileURL(join(import.meta.dirname, '..', '..', path)).href;
 
 test('profiles are summed up by part and by function, without idle time', (t) => {
   const frame = (functionName: string, url: string) => ({ functionName, url, lineNumber: 9 });
   const nodes = [
     { id: 1, callFrame: frame('(idle)', '') },
     { id: 2, callFrame: frame('(garbage collector)', '') },
-    { id: 3, callFrame: frame('append', inDist('server/raft/raft-log.js')) },
-    { id: 4, callFrame: frame('', inDist('server/raft/raft-core.js')) },
+    { id: 3, callFrame: frame('append', inProject('server/raft/raft-log.ts')) },
+    { id: 4, callFrame: frame('', inProject('server/raft/raft-core.ts')) },
     { id: 5, callFrame: frame('writev', '') },
   ];
   const profile = { nodes, samples: [1, 2, 3, 4, 3, 5], timeDeltas: [9_000, 1_000, 2_000, 3_000, 2_000, 2_000] };
@@ -27,8 +27,8 @@ test('profiles are summed up by part and by function, without idle time', (t) =>
     'garbage collection | 2 ms | 10.0 %',
     '',
     'function | own time | share',
-    'append server/raft/raft-log.js:10 | 8 ms | 40.0 %',
-    '(anonymous) server/raft/raft-core.js:10 | 6 ms | 30.0 %',
+    'append server/raft/raft-log.ts:10 | 8 ms | 40.0 %',
+    '(anonymous) server/raft/raft-core.ts:10 | 6 ms | 30.0 %',
     'writev | 4 ms | 20.0 %',
     '(garbage collector) | 2 ms | 10.0 %',
   ]);

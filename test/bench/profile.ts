@@ -9,7 +9,7 @@ import { nodeFlag, serverFlags } from '../../deploy/package/node-flag.ts';
 import { type Product, rollcall } from './products.ts';
 import { columns } from './report.ts';
 
-const dist = join(import.meta.dirname, '..', '..');
+const root = join(import.meta.dirname, '..', '..');
 const functionsMax = 25;
 
 /**
@@ -35,7 +35,7 @@ interface CallFrame {
  */
 export function profiledRollcall(directory: string): Product {
   const profiling = ['--cpu-prof', `--cpu-prof-dir=${directory}`];
-  const prefix = [nodeFlag, ...serverFlags, ...profiling, join(dist, 'bin', 'main.js'), 'server'];
+  const prefix = [nodeFlag, ...serverFlags, ...profiling, join(root, 'bin', 'main.ts'), 'server'];
   return { ...rollcall, prefix, closedBy: 'SIGTERM' };
 }
 
@@ -66,13 +66,13 @@ function partOf({ functionName, url }: CallFrame): string {
   if (functionName === '(garbage collector)') return 'garbage collection';
   if (functionName === '(program)' || url === '') return 'native code, system calls among it';
   if (!url.startsWith('file:')) return 'node';
-  const path = relative(dist, fileURLToPath(url));
+  const path = relative(root, fileURLToPath(url));
   return path.startsWith('..') ? 'dependencies' : dirname(path).split(sep).slice(0, 3).join('/');
 }
 
 function placeOf({ url, lineNumber }: CallFrame): string {
   if (!url.startsWith('file:')) return url;
-  const path = relative(dist, fileURLToPath(url)).replace(/^.*node_modules\//, '');
+  const path = relative(root, fileURLToPath(url)).replace(/^.*node_modules\//, '');
   return `${path}:${lineNumber + 1}`;
 }
 

@@ -59,7 +59,7 @@ export class WatchCrowd {
 type Answer<Kind extends FromWorker['kind']> = Extract<FromWorker, { kind: Kind }>;
 
 class WatchWorker {
-  readonly #child: ChildProcess = fork(join(import.meta.dirname, 'watch-worker.js'));
+  readonly #child: ChildProcess = fork(join(import.meta.dirname, 'watch-worker.ts'));
 
   ask<Kind extends FromWorker['kind']>(message: ToWorker, kind: Kind): Promise<Answer<Kind>> {
     const answer = this.next(kind);

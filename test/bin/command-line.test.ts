@@ -5,7 +5,7 @@ import { productVersion } from '../../common/version.ts';
 import { startCoreNode } from '../cli/core-node.ts';
 import { execute, rollcallBin, spawnRollcall, temporaryDirectory } from '../harness/rollcall.ts';
 
-const root = join(import.meta.dirname, '..', '..', '..');
+const root = join(import.meta.dirname, '..', '..');
 
 async function rollcall(...argv: string[]) {
   return execute(process.execPath, [rollcallBin, ...argv]);

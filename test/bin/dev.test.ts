@@ -29,8 +29,7 @@ test.serial('dev starts all four roles, and what it says to try works', async (t
   const commands = dev.stdout
     .split('\n')
     .filter((line) => /^ {2}(?!#)\S/.test(line) && !line.includes(' run '))
-    // In a build outside dist/, the suggested command is not an executable.
-    .map((line) => line.trim().replace(/^\S*main\.js /, `"${process.execPath}" $&`));
+    .map((line) => line.trim());
   t.is(commands.length, 7);
   const byName = commands.pop()!;
   // The dashboard suggests commands as well.

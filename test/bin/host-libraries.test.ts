@@ -14,7 +14,7 @@ import { freePorts } from '../harness/free-ports.ts';
 import { nextEvent } from '../harness/next-event.ts';
 import { memoryDirectory, serverArgs, spawnProgram, startRollcall, temporaryDirectory } from '../harness/rollcall.ts';
 
-const root = join(import.meta.dirname, '..', '..', '..');
+const root = join(import.meta.dirname, '..', '..');
 const program = join(root, 'dist/program');
 
 /** Starts a core node, and a host from a copy of the program. */

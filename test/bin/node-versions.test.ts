@@ -5,16 +5,16 @@ import { join } from 'node:path';
 import test from 'ava';
 import { execute, rollcallBin } from '../harness/rollcall.ts';
 
-const manifest = readFileSync(join(import.meta.dirname, '../../../package.json'), 'utf8');
+const manifest = readFileSync(join(import.meta.dirname, '../../package.json'), 'utf8');
 const { engines } = JSON.parse(manifest) as { readonly engines: { readonly node: string } };
 
-const oldest = Number(/^>=(\d+)\.0$/.exec(engines.node)![1]);
+const oldest = engines.node.replace('>=', '');
 
 test('the launcher refuses in words exactly the versions that `engines` excludes', async (t) => {
-  for (const version of ['20.19.0', '24.21.0', '25.9.0', '26.0.0', '100.0.0']) {
+  for (const version of ['20.19.0', '24.21.0', '26.9.0', '26.14.1', '26.15.0', '27.0.0', '100.0.0']) {
     const pretend = `data:text/javascript,Object.defineProperty(process.versions,'node',{value:'${version}'})`;
     const { code, stderr } = await execute(process.execPath, ['--import', pretend, rollcallBin, '--version']);
-    const expected = Number.parseInt(version, 10) >= oldest ? [0, false] : [1, true];
+    const expected = version.localeCompare(oldest, 'en', { numeric: true }) >= 0 ? [0, false] : [1, true];
     t.deepEqual([code, stderr.startsWith('rollcall: needs Node.js')], expected, version);
   }
 });

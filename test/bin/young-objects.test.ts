@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import test from 'ava';
 
-const module = new URL('../../bin/young-objects.js', import.meta.url).href;
+const module = new URL('../../bin/young-objects.ts', import.meta.url).href;
 
 /** Keeps the objects of one place in the code, drops them, and counts how the next ones age. */
 function oldBytesAfter(preparation: string) {

@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import test from 'ava';
 
-const wallTime = new URL('../../cli/format/wall-time.js', import.meta.url).href;
+const wallTime = new URL('../../cli/format/wall-time.ts', import.meta.url).href;
 const nowMs = Date.parse('2026-03-01T12:00:00Z');
 
 /** What the expression returns in that time zone. */

@@ -1,4 +1,4 @@
-// `node-client.js WAY COUNT DELAY_MS` calls the service with `fetch`: at its virtual name, or at an instance that a
+// `node-client.ts WAY COUNT DELAY_MS` calls the service with `fetch`: at its virtual name, or at an instance that a
 // Consul library has listed for this request.
 
 import Consul from 'consul';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { root } from '../docs/project-files.ts';
 
 const programs = join(root, 'test/clients/programs');
-const node = [process.execPath, join(import.meta.dirname, 'node-client.js')];
+const node = [process.execPath, join(import.meta.dirname, 'node-client.ts')];
 
 export const getaddrinfoSource = join(programs, 'getaddrinfo.c');
 

@@ -8,7 +8,7 @@ import { execute, memoryDirectory, rollcallBin, temporaryDirectory } from '../ha
 import { testUnless } from '../harness/tools.ts';
 
 const withGo = testUnless(goIsInstalled() ? undefined : 'not installed: golang-go, golang-etcd-server-dev');
-const cluster = join(import.meta.dirname, '..', '..', '..', 'test', 'compat', 'go', 'integration', 'cluster.go');
+const cluster = join(import.meta.dirname, '..', '..', 'test', 'compat', 'go', 'integration', 'cluster.go');
 
 interface Suite {
   readonly directory: string;

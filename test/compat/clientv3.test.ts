@@ -15,8 +15,7 @@ import { execute, memoryDirectory, serverArgs, startRollcall, temporaryDirectory
 import { startSecureMember } from '../harness/secure-member.ts';
 import { isInstalled, testUnless } from '../harness/tools.ts';
 
-const source = (name: string): string =>
-  join(import.meta.dirname, '..', '..', '..', 'test', 'compat', 'go', `${name}.go`);
+const source = (name: string): string => join(import.meta.dirname, '..', '..', 'test', 'compat', 'go', `${name}.go`);
 const installed = goIsInstalled() && isInstalled('openssl');
 const withGo = testUnless(installed ? undefined : 'not installed: golang-go, golang-etcd-server-dev, openssl');
 

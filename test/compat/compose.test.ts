@@ -11,7 +11,7 @@ import { rollcallBin } from '../harness/rollcall.ts';
 import { missingTools, testUnless } from '../harness/tools.ts';
 
 const withContainers = testUnless(missingContainers ?? missingTools('curl', 'dig'));
-const read = (path: string): string => readFileSync(join(import.meta.dirname, '../../..', path), 'utf8');
+const read = (path: string): string => readFileSync(join(import.meta.dirname, '../..', path), 'utf8');
 
 interface Service {
   readonly entrypoint?: readonly string[];

@@ -30,7 +30,7 @@ interface Filter {
   readonly ids: readonly string[] | null;
 }
 
-const source = join(import.meta.dirname, '..', '..', '..', 'test', 'compat', 'consul-answers.jsonl');
+const source = join(import.meta.dirname, '..', '..', 'test', 'compat', 'consul-answers.jsonl');
 const lines = readFileSync(source, 'utf8').trimEnd().split('\n');
 const recorded = lines.map((line) => JSON.parse(line) as Call | Filter);
 const calls = recorded.filter((each) => 'call' in each);

@@ -14,7 +14,7 @@ import { execute, memoryDirectory, rollcallBin, type Scope, serverArgs, startRol
 import { testUnless, withTools } from '../harness/tools.ts';
 import { comesTo, startBridgedSite } from '../sync/consul/bridged-site.ts';
 
-const recording = join(import.meta.dirname, '../../../test/compat/consul-logins.json');
+const recording = join(import.meta.dirname, '../../test/compat/consul-logins.json');
 const withLogins = withTools('consul');
 const [rsa, ec, stranger] = [rsaKey(), ecKey(), rsaKey('stranger')];
 const methodCount = 40;

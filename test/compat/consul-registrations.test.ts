@@ -16,7 +16,7 @@ import { send, startRealConsul } from '../harness/real-consul.ts';
 import { execute, memoryDirectory, type Scope, serverArgs, startRollcall } from '../harness/rollcall.ts';
 import { generatedRegistrations, type Registration } from './generated-registrations.ts';
 
-const root = join(import.meta.dirname, '../../..');
+const root = join(import.meta.dirname, '../..');
 const recording = join(root, 'test/compat/consul-registrations.json');
 
 async function generated(t: Scope): Promise<readonly Registration[]> {

@@ -16,8 +16,8 @@ const withKubernetes = testUnless(missingKubernetes).serial;
 const withPods = testUnless(
   missingKubernetes ?? missingTools('helm', 'coredns', 'curl', 'dig') ?? missingContainers,
 ).serial;
-const manifests = join(import.meta.dirname, '../../../deploy/kubernetes');
-const chart = join(import.meta.dirname, '../../../deploy/helm/rollcall');
+const manifests = join(import.meta.dirname, '../../deploy/kubernetes');
+const chart = join(import.meta.dirname, '../../deploy/helm/rollcall');
 const objectsMax = 200;
 const nodeName = 'node-a.example.org';
 const configMaps = '/api/v1/namespaces/kube-system/configmaps';

@@ -7,7 +7,7 @@ import { expectedLines, runClientProgram } from '../harness/client-program.ts';
 import { clientTargets, programUser, secureTarget } from '../harness/client-target.ts';
 import { testUnless } from '../harness/tools.ts';
 
-const source = join(import.meta.dirname, '..', '..', '..', 'test', 'compat', 'python', 'program.py');
+const source = join(import.meta.dirname, '..', '..', 'test', 'compat', 'python', 'program.py');
 // Debian's own Python: another one earlier in PATH does not find Debian's packages.
 const interpreter = '/usr/bin/python3';
 const installed = spawnSync(interpreter, ['-c', 'import etcd3']).status === 0;

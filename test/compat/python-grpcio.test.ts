@@ -7,7 +7,7 @@ import { execute } from '../harness/rollcall.ts';
 import { startSecureMember } from '../harness/secure-member.ts';
 import { isInstalled, testUnless } from '../harness/tools.ts';
 
-const source = join(import.meta.dirname, '..', '..', '..', 'test', 'compat', 'python', 'calls.py');
+const source = join(import.meta.dirname, '..', '..', 'test', 'compat', 'python', 'calls.py');
 // Debian's own Python: another one earlier in PATH does not find Debian's packages.
 const interpreter = '/usr/bin/python3';
 const installed = isInstalled('openssl') && spawnSync(interpreter, ['-c', 'import grpc']).status === 0;

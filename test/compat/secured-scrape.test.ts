@@ -11,7 +11,7 @@ import { foundCluster, hostNode } from '../harness/joined-cluster.ts';
 import { withConsulPrometheus } from '../harness/prometheus.ts';
 import { spawnProgram, temporaryDirectory } from '../harness/rollcall.ts';
 
-const manual = readFileSync(join(import.meta.dirname, '../../../docs/guides/monitoring.md'), 'utf8');
+const manual = readFileSync(join(import.meta.dirname, '../../docs/guides/monitoring.md'), 'utf8');
 
 withConsulPrometheus('Prometheus finds and scrapes core nodes and hosts as the manual says', async (t) => {
   t.timeout(120_000);
@@ -30,7 +30,7 @@ withConsulPrometheus('Prometheus finds and scrapes core nodes and hosts as the m
   writeFileSync(join(directory, 'rollcall.password'), 'secret\n');
   writeFileSync(join(directory, 'rollcall-ca.pem'), core.file('tls/ca.pem'));
   const rules = 'rollcall.rules.yml';
-  copyFileSync(join(import.meta.dirname, '../../../deploy/prometheus', rules), join(directory, rules));
+  copyFileSync(join(import.meta.dirname, '../../deploy/prometheus', rules), join(directory, rules));
   const file = join(directory, 'prometheus.yml');
   writeFileSync(file, (config! + ownJob).replaceAll('127.0.0.1:8500', host.endpoint).replace('15s', '2s'));
   const flags = [`--config.file=${file}`, `--storage.tsdb.path=${directory}/data`];

@@ -8,7 +8,7 @@ import { execute, type Output } from '../harness/rollcall.ts';
 import { withTools } from '../harness/tools.ts';
 
 const withHelm = withTools('helm');
-const root = join(import.meta.dirname, '../../..');
+const root = join(import.meta.dirname, '../..');
 const chart = join(root, 'deploy/helm/rollcall');
 
 interface Rendered {

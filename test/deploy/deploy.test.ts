@@ -17,7 +17,7 @@ import { type ServerValues, options as serverOptions } from '../../server/option
 import { execute } from '../harness/rollcall.ts';
 import { withTools } from '../harness/tools.ts';
 
-const root = join(import.meta.dirname, '..', '..', '..');
+const root = join(import.meta.dirname, '..', '..');
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 
 async function accept(

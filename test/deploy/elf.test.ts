@@ -6,7 +6,7 @@ import { missingTools, testUnless } from '../harness/tools.ts';
 
 const binding = join(
   import.meta.dirname,
-  `../../../node_modules/rocksdb/prebuilds/linux-${process.arch}/rocksdb-native.node`,
+  `../../node_modules/rocksdb/prebuilds/linux-${process.arch}/rocksdb-native.node`,
 );
 const missing = process.platform === 'linux' ? await missingTools('ldd') : 'needs Linux';
 

@@ -25,7 +25,7 @@ import { registerSyncMetrics } from '../../sync/sync-metrics.ts';
 import { execute, temporaryDirectory } from '../harness/rollcall.ts';
 import { withTools } from '../harness/tools.ts';
 
-const deploy = join(import.meta.dirname, '../../../deploy');
+const deploy = join(import.meta.dirname, '../../deploy');
 const dashboards = readdirSync(join(deploy, 'grafana')).map((file) => `grafana/${file}`);
 
 withTools('promtool')('the alerts fire when they should, and not otherwise', async (t) => {

@@ -4,13 +4,12 @@ import test from 'ava';
 import { productVersion } from '../../common/version.ts';
 import { datedChangelog, nextStep, type Repository, versionedFiles } from '../../deploy/release.ts';
 
-const root = join(import.meta.dirname, '../../..');
+const root = join(import.meta.dirname, '../..');
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 
-test('packages are built and tested with the version of Node.js that they contain', (t) => {
-  const { node } = JSON.parse(read('deploy/package/parts.json')) as { node: { version: string } };
-  t.deepEqual(new Set(read('package.json').match(/\bnode@[\d.]+/g)), new Set([`node@${node.version}`]));
-  t.notRegex(read('.ci/run'), /node@\d/);
+test('the release workflow has the version of Node.js that the packages contain', (t) => {
+  const { node } = JSON.parse(read('deploy/package/parts.json'));
+  t.true(read('.github/workflows/release.yml').includes(`container: node:${node.version}-`));
 });
 
 test('package, changelog and every file that names the version agree', (t) => {

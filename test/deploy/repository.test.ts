@@ -185,7 +185,7 @@ signing("the workflow of a release signs with the secret's key, and includes the
   cpSync(join(root, 'package.json'), join(checkout, 'package.json'));
   cpSync(newer, join(checkout, 'dist/packages'), { recursive: true });
   cpSync(older, join(checkout, 'dist/earlier/v1.0.0'), { recursive: true });
-  symlinkSync(join(root, 'dist/deploy'), join(checkout, 'dist/deploy'));
+  symlinkSync(join(root, 'deploy'), join(checkout, 'deploy'));
 
   const output = await runner.shell(`cd ${checkout}; umask 077; exec 2>&1\n${script}`, {
     SIGNING_KEY: secret,

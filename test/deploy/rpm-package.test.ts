@@ -148,7 +148,7 @@ withTools('rpm', 'rpmbuild')(
 test('without rpmbuild, the build says what to install and leaves earlier packages alone', async (t) => {
   const out = temporaryDirectory(t);
   writeFileSync(join(out, 'earlier'), '');
-  const program = join(import.meta.dirname, '../../deploy/package/package.js');
+  const program = join(import.meta.dirname, '../../deploy/package/package.ts');
 
   const { code, stderr } = await execute(process.execPath, [program, `--out=${out}`], { env: { PATH: out } });
 

@@ -18,7 +18,7 @@ class OldMachine extends RpmRoot {
     chmodSync(machine.path, 0o755);
     await machine.addPrograms('node', 'id', 'getent', 'usermod');
     machine.write('separate-users.mjs', (await separateUsersModule()).toString());
-    cpSync(join(import.meta.dirname, '../../../deploy/systemd'), machine.at('usr/lib/systemd/system'), {
+    cpSync(join(import.meta.dirname, '../../deploy/systemd'), machine.at('usr/lib/systemd/system'), {
       recursive: true,
     });
     machine.write('dev/null', '');

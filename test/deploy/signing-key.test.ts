@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { withTools } from '../harness/tools.ts';
 import { Maintainer } from './maintainer.ts';
 
-const module = join(import.meta.dirname, '../../deploy/repository/signing-key.js');
+const module = join(import.meta.dirname, '../../deploy/repository/signing-key.ts');
 
 withTools('gpg')('a key expires with its primary key, or with the subkey that signs', async (t) => {
   t.timeout(120_000);

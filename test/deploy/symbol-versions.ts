@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-export const root = join(import.meta.dirname, '../../..');
+export const root = join(import.meta.dirname, '../..');
 
 /** The greatest N among the symbol versions `SERIES.N` that these files need or define. */
 export function newestVersion(series: string, files: readonly Buffer[]): number {

@@ -10,7 +10,7 @@ import { testUnless } from '../harness/tools.ts';
 import { hostProblem, startHost } from './harness/host.ts';
 
 const run = promisify(execFile);
-const source = join(import.meta.dirname, '..', '..', '..', 'test', 'dns', 'harness', 'look-up.c');
+const source = join(import.meta.dirname, '..', '..', 'test', 'dns', 'harness', 'look-up.c');
 for (const [library, compiler] of [
   ['glibc', 'gcc'],
   ['musl', 'musl-gcc'],

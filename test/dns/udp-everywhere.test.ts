@@ -79,7 +79,7 @@ withTools('gcc', 'dig')('without IPv6, an empty host means all IPv4 addresses', 
   const directory = mkdtempSync(join(tmpdir(), 'rollcall-ipv4-'));
   t.teardown(() => rmSync(directory, { recursive: true }));
   const program = join(directory, 'without-ipv6');
-  const source = join(import.meta.dirname, '..', '..', '..', 'test', 'dns', 'harness', 'without-ipv6.c');
+  const source = join(import.meta.dirname, '..', '..', 'test', 'dns', 'harness', 'without-ipv6.c');
   await promisify(execFile)('gcc', ['-o', program, source]);
   const port = await freePort();
   const endpoint = `127.0.0.1:${await freePort()}`;

@@ -20,7 +20,7 @@ guide('guides/grpc', {
   before: [
     host(),
     service('web', 8080),
-    `echo '(echo run 1 1 1 0 0; sleep 240) | node ${join(import.meta.dirname, '../proxy/xds/clients/node/client.js')} xds:///web' > shop`,
+    `echo '(echo run 1 1 1 0 0; sleep 240) | node ${join(import.meta.dirname, '../proxy/xds/clients/node/client.ts')} xds:///web' > shop`,
     'chmod +x shop',
   ],
 });

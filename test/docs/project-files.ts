@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-export const root = join(import.meta.dirname, '..', '..', '..');
+export const root = join(import.meta.dirname, '..', '..');
 const folders =
   'access agent bin cli common dashboard deploy dns docs edge network proxy registry server sync test ui'.split(' ');
 

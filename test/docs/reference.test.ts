@@ -24,7 +24,7 @@ import { parseInstance } from '../../registry/records/layouts/key-layout.ts';
 import { listedRoutes } from '../access/table.ts';
 import { projectFiles } from './project-files.ts';
 
-const root = join(import.meta.dirname, '..', '..', '..');
+const root = join(import.meta.dirname, '..', '..');
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 
 test('the tables of settings and definition keys are what the code says (npm run generate)', async (t) => {

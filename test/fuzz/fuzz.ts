@@ -41,7 +41,7 @@ let peakBytes = 0;
 
 /** The outcome, or a description of why there is none. */
 function inThread(work: FuzzWork): Promise<FuzzOutcome | string> {
-  const worker = new Worker(new URL('fuzz-worker.js', import.meta.url), {
+  const worker = new Worker(new URL('fuzz-worker.ts', import.meta.url), {
     workerData: work,
     resourceLimits: { maxOldGenerationSizeMb: heapMbMax },
   });

@@ -12,7 +12,7 @@ import { missingTools } from './tools.ts';
 export const missingContainers = lanIsMissing ?? missingTools('unshare', 'chroot');
 const imageUser = 10001;
 
-const project = join(import.meta.dirname, '../../..');
+const project = join(import.meta.dirname, '../..');
 const imageVariables = (settings('') as { readonly Env: readonly string[] }).Env;
 const node = '/opt/node';
 const rollcall = [node, join('/opt/rollcall', relative(project, rollcallBin))];

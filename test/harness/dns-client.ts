@@ -1,5 +1,4 @@
-// Asks a DNS server on loopback. Each question gets a new resolver, because those of Node.js 20.19.0
-// have a cache, which keeps an empty answer for an hour.
+// Asks a DNS server on loopback.
 
 import type { ResolverOptions } from 'node:dns';
 import { Resolver } from 'node:dns/promises';

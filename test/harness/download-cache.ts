@@ -11,7 +11,7 @@ import { execute } from './rollcall.ts';
 /** `.ci/run` installs its programs here too. */
 export const cacheDirectory: string = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'rollcall');
 
-const root = join(import.meta.dirname, '../../..');
+const root = join(import.meta.dirname, '../..');
 const buildMs = 30 * 60_000;
 const digestOf = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 16);
 

@@ -123,7 +123,7 @@ export class Kubelet {
     }
     for (const { host } of routes) await relay.run(['ip', 'address', 'add', `${host}/32`, 'dev', 'lo']);
     for (const container of this.#containers.values()) container.setHosts(hosts);
-    const program = join(import.meta.dirname, 'service-relay.js');
+    const program = join(import.meta.dirname, 'service-relay.ts');
     await relay.start([process.execPath, program, JSON.stringify(routes)]).waitFor('ready');
   }
 

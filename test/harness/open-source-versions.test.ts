@@ -25,7 +25,7 @@ test('versions that are not open source are refused, with the way to get another
 });
 
 test('the versions that .ci/run pins are accepted, and so are those of Debian', (t) => {
-  const script = readFileSync(join(import.meta.dirname, '../../../.ci/run'), 'utf8');
+  const script = readFileSync(join(import.meta.dirname, '../../.ci/run'), 'utf8');
   const pinned = (name: string) => new RegExp(` ${name}==v?([\\d.]+)`).exec(script)?.[1];
   t.notThrows(() => check(t, 'nomad', `Nomad v${pinned('nomad')}`));
   t.notThrows(() => check(t, 'vault', `Vault v${pinned('vault')}`));

@@ -1,12 +1,12 @@
 // Decides which seeds a test of a planted bug tries: first the one that showed the bug last time, and
 // then all others. So a change of the product that shifts the seeds costs time, but fails no test.
-// `node dist/test/simulation/record-seeds.js` rewrites the recorded seeds.
+// `node test/simulation/record-seeds.ts` rewrites the recorded seeds.
 
 import { appendFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
 
-export const seedsPath: string = join(import.meta.dirname, '../../../test/simulation/planted-seeds.json');
+export const seedsPath: string = join(import.meta.dirname, '../../test/simulation/planted-seeds.json');
 
 /** Reads the recorded seeds, by the names of their bugs. */
 export function recordedSeeds(): Record<string, number> {
@@ -49,7 +49,7 @@ export async function findPlanted(t: ExecutionContext, name: string, seeds: Seed
   const found = again ?? (await search(seeds));
   if (found === undefined) return t.fail(`not found by ${seeds.count} seeds`);
   t.log(found.report.split('\n')[0]!.slice(0, 200));
-  if (again === undefined) t.log(`record the seed ${found.seed}: node dist/test/simulation/record-seeds.js`);
+  if (again === undefined) t.log(`record the seed ${found.seed}: node test/simulation/record-seeds.ts`);
   const findings = process.env.ROLLCALL_TEST_FOUND_SEEDS;
   if (findings !== undefined) appendFileSync(findings, `${JSON.stringify([name, found.seed])}\n`);
   t.pass();

@@ -21,7 +21,7 @@ export function releaseDirectory(commit: string): string {
 
 /** Downloads, unless the release has been built before. */
 export async function buildRelease(commit: string): Promise<void> {
-  const script = join(import.meta.dirname, '../../../.ci/build-release');
+  const script = join(import.meta.dirname, '../../.ci/build-release');
   const { code, stderr } = await execute(script, [commit, releaseDirectory(commit)], { timeoutMs: buildMs });
   if (code !== 0) throw new Error(stderr.slice(-2_000));
 }

@@ -6,18 +6,13 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, mkdtempSync, statfsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import type { Readable, Writable } from 'node:stream';
 import { eventually, Hopeless } from './eventually.ts';
 import { inTime } from './next-event.ts';
 
-const compiled = join(import.meta.dirname, '..', '..');
-/**
- * The executable. It runs the code in dist/, or, for tests that were compiled elsewhere, the code
- * that was compiled with them.
- */
-export const rollcallBin =
-  basename(compiled) === 'dist' ? join(compiled, '..', 'bin', 'rollcall') : join(compiled, 'bin', 'main.js');
+/** The executable, which runs the bundle. */
+export const rollcallBin = join(import.meta.dirname, '../../bin/rollcall');
 /** Maximum output kept for failure messages, in characters. */
 const outputCharsMax = 1_000_000;
 /** What a failed test shows of each of its processes. */

@@ -259,7 +259,7 @@ test('neither a host that is removed while it is down, nor a separate proxy of r
   await world.run(`put /rollcall/nodes/successor ${reused.address}`);
   await eventually('only the open port stays', async () => (await left()) === `~${data.address}~`);
 
-  const probe = new URL('../../network/intentions/left-port-probe.js', import.meta.url);
+  const probe = new URL('../../network/intentions/left-port-probe.ts', import.meta.url);
   const reachAt = async (address, port) => {
     const program = `import('${probe}').then((it) => it.leftPortReach('${address}', ${port})).then(console.log)`;
     return (await world.machine.run([process.execPath, '-e', program])).stdout.trim();

@@ -247,7 +247,7 @@ test('a redirect is closed like its port, also for connections that it has led i
 test('the mode log notes a check that resets its handshake, and neither mode notes a probe', async (t) => {
   const { apply, ask, machine, neighbor } = await arrange(t);
   await echo(machine, [5432]);
-  const from = (path) => `from '${new URL(`../../${path}.js`, import.meta.url)}';`;
+  const from = (path) => `from '${new URL(`../../${path}.ts`, import.meta.url)}';`;
   const check = (source, segmentBytes) => {
     const program = `import { quietSockets } ${from('registry/keeper/quiet-socket')} import { loadCLibrary } ${from('common/runtime/process/c-library')}
       const socket = quietSockets(await loadCLibrary(), ${segmentBytes})('${db.host}', 5432, '${source}'); socket.close()`;
@@ -309,7 +309,7 @@ test('a core node whose connections are kept can probe the port, and gets no con
   await echo(machine, [5432]);
   const open = await session(neighbor, 'early', db);
   await apply({ ...planOf({ kept: ['10.1.0.2'], ports: [5432, 5433] }), probers: ['10.1.0.2'] });
-  const probe = new URL('../../registry/keeper/tcp-reach.js', import.meta.url);
+  const probe = new URL('../../registry/keeper/tcp-reach.ts', import.meta.url);
   const program = `import('${probe}').then((it) => Promise.all([5432, 5433].map((port) => it.tcpReach('${db.host}', port))))
     .then((all) => console.log(all.join()))`;
   t.like(await neighbor.run([process.execPath, '-e', program]), { stdout: 'alive,dead\n' });
@@ -326,7 +326,7 @@ test('a core node whose route has another source probes from the address that gu
   const { apply, machine, neighbor } = await arrange(t);
   await echo(machine, [5432]);
   await apply({ ...planOf({ ports: [5432, 5433] }), probers: ['10.1.0.130'] });
-  const from = (path) => `from '${new URL(`../../${path}.js`, import.meta.url)}';`;
+  const from = (path) => `from '${new URL(`../../${path}.ts`, import.meta.url)}';`;
   const program = `import { probePort, reachOf } ${from('registry/keeper/tcp-reach')}
     import { asCoreNode } ${from('server/join/core-probe')} import { leftPortReach } ${from('network/intentions/left-port-probe')}
     import { hostNetwork as network } ${from('common/host/host-network')} import { realClock as clock } ${from('common/runtime/real-clock')}

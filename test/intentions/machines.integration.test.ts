@@ -208,7 +208,7 @@ test('a link without a carrier keeps its addresses, and those of loopback and of
     ip address add 10.1.0.2/24 dev eth1; ip address add 10.1.0.3/24 dev eth1 label eth1:1; ip address add 10.9.9.9/32 dev lo`);
   await Promise.all([machine.attach('guests', '10.2.0'), machine.attach('br0', '10.3.0')]);
   await machine.shell('ip address flush dev br0; ip address add 10.3.0.7/24 dev br0');
-  const program = `import { RealInterfaces } from '${new URL('../../network/intentions/real-interfaces.js', import.meta.url)}';
+  const program = `import { RealInterfaces } from '${new URL('../../network/intentions/real-interfaces.ts', import.meta.url)}';
     import { execSync } from 'node:child_process';
     const real = new RealInterfaces(), ofLink = () => real.interfaces().flat().filter((it) => it.startsWith('10.1.'));
     const after = (script) => (execSync(script), ofLink());
@@ -228,7 +228,7 @@ test('a link without a carrier keeps its addresses, and those of loopback and of
 test('a change of the interfaces shows at the next look, also after looks without a change', async (t) => {
   const machine = await IsolatedMachine.create(t);
   await machine.shell('mount -t sysfs none /sys; ip link add far up type veth peer eth1; ip link set eth1 up');
-  const program = `import { RealInterfaces } from '${new URL('../../network/intentions/real-interfaces.js', import.meta.url)}';
+  const program = `import { RealInterfaces } from '${new URL('../../network/intentions/real-interfaces.ts', import.meta.url)}';
     import { execSync } from 'node:child_process';
     const real = new RealInterfaces(), seen = [];
     const until = (state) => 'until grep -q ' + state + ' /sys/class/net/eth1/operstate; do sleep 0.1; done';
@@ -246,7 +246,7 @@ test('a change of the interfaces shows at the next look, also after looks withou
 
 test('the kernel and /proc name the same listeners', async (t) => {
   const machine = await IsolatedMachine.create(t);
-  const program = `import { readListeners } from '${new URL('../../network/intentions/real-listeners.js', import.meta.url)}';
+  const program = `import { readListeners } from '${new URL('../../network/intentions/real-listeners.ts', import.meta.url)}';
     console.log(JSON.stringify(await readListeners(new Set([1000, 1001, 1002, 1003, 1004, 2999]))))`;
   const server = `const listen = (port, host) => new Promise((done) => net.createServer().listen(port, host, done));
     const bind = (type, ...place) => new Promise((done) => dgram.createSocket(type).bind(...place, done));
@@ -283,7 +283,7 @@ test('the kernel and /proc name the same listeners', async (t) => {
 test('a user who vanishes loses its id, unless it is from a directory service and nobody else has the id', async (t) => {
   const machine = await IsolatedMachine.create(t);
   const directory = temporaryDirectory(t);
-  const program = `import { callerResolver } from '${new URL('../../network/intentions/real-machine.js', import.meta.url)}';
+  const program = `import { callerResolver } from '${new URL('../../network/intentions/real-machine.ts', import.meta.url)}';
     import { execSync } from 'node:child_process';
     import { writeFileSync } from 'node:fs';
     process.chdir('${directory}');

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { execute } from '../harness/rollcall.ts';
 import { type Guest, otherName } from './guest.ts';
 
-const sources = join(import.meta.dirname, '../../../test');
+const sources = join(import.meta.dirname, '../../test');
 export const compilers = ['musl-gcc', 'go', 'javac'];
 
 /** Puts the programs into the directory that a guest copies. */

@@ -2,7 +2,7 @@
 // instances come and go. Then everything works again, and every answer must be exact: each instance
 // that runs, and no other. By hand, for five minutes:
 //
-//     npm run build && node dist/test/outage/run-chaos.js --seconds 300
+//     node test/outage/run-chaos.ts --seconds 300
 
 import { connect } from 'node:net';
 import { seededRandom } from '../../common/runtime/random.ts';

@@ -1,4 +1,4 @@
-// node dist/test/outage/run-chaos.js [--seed N] [--seconds S]: prints each fault, and the answers
+// node test/outage/run-chaos.ts [--seed N] [--seconds S]: prints each fault, and the answers
 // that are wrong at the end.
 
 import { developerOptions, wholeNumber } from '../harness/developer-options.ts';

@@ -1,4 +1,4 @@
-// node dist/test/outage/run-silent-agents.js [--etcd] [--ttl S] [--silent S]: prints what a minute
+// node test/outage/run-silent-agents.ts [--etcd] [--ttl S] [--silent S]: prints what a minute
 // without any agent does to the answers, and how long dead instances stay in them.
 
 import { developerOptions, wholeNumber } from '../harness/developer-options.ts';

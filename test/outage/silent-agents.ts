@@ -1,7 +1,7 @@
 // The outage that empties other registries: five agents with twenty instances lose the cluster at
 // the same moment. By hand, with the default TTL and a full minute of silence:
 //
-//     npm run build && node dist/test/outage/run-silent-agents.js [--etcd]
+//     node test/outage/run-silent-agents.ts [--etcd]
 
 import { eventually } from '../harness/eventually.ts';
 import { freePort } from '../harness/free-ports.ts';

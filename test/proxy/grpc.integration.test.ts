@@ -7,7 +7,7 @@ import { type Running, type Scope, spawnProgram } from '../harness/rollcall.ts';
 import { echoClient, say } from './http/echo-service.ts';
 import { checkChanges, type Protocol, startRegisteredService } from './registered-service.ts';
 
-const program = join(import.meta.dirname, 'instance-program.js');
+const program = join(import.meta.dirname, 'instance-program.ts');
 
 async function start(t: Scope, port: number): Promise<Running> {
   const running = spawnProgram(t, [process.execPath, program, 'grpc', String(port)]);

@@ -1,4 +1,4 @@
-// A program that a test can stop and kill: `node instance-program.js grpc|websocket PORT`. It
+// A program that a test can stop and kill: `node instance-program.ts grpc|websocket PORT`. It
 // answers each message with its port and the message.
 
 import { WebSocketServer } from 'ws';

@@ -7,7 +7,7 @@ import { nextEvent } from '../harness/next-event.ts';
 import { type Scope, spawnProgram } from '../harness/rollcall.ts';
 import { type Conversation, checkChanges, type Protocol, startRegisteredService } from './registered-service.ts';
 
-const program = join(import.meta.dirname, 'instance-program.js');
+const program = join(import.meta.dirname, 'instance-program.ts');
 
 function protocolOn(t: Scope, proxyPort: number): Protocol {
   const converse = async (): Promise<Conversation> => {

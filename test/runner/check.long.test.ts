@@ -51,7 +51,7 @@ test('the first failure ends the check', async (t) => {
 
   write('package.json', manifest);
   const { code, stdout } = await check();
-  t.deepEqual([code, ...stdout.match(/^failed: .*/gm)!], [1, 'failed: dist/test/dns/a.test.js: unsteady']);
+  t.deepEqual([code, ...stdout.match(/^failed: .*/gm)!], [1, 'failed: test/dns/a.test.ts: unsteady']);
   t.regex(stdout, /^left out, the most important first:\n {2}cluster\/b$/m);
 });
 

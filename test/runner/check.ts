@@ -10,7 +10,7 @@ import { changeOf, projectImporters } from './changed-files.ts';
 import { type Job, jobsOf } from './groups.ts';
 import { fitting, ranked } from './relevance.ts';
 import { lastFailures } from './results.ts';
-import { conclude, openRows, runJobs, tests, type Verdict } from './run-jobs.ts';
+import { conclude, openRows, runJobs, type Verdict } from './run-jobs.ts';
 import { checkRows, type Row, readTable, rowsOf, testFiles } from './table.ts';
 import { gateNames } from './tiers.ts';
 
@@ -68,14 +68,14 @@ function printLeftOut(wanted: readonly Row[], others: readonly Row[]): void {
   const counts = [...new Set(folders)].map((name) => `${name} ${folders.filter((each) => each === name).length}`);
   if (counts.length > 0) console.log(`left out, because they do not concern the change: ${counts.join(', ')}`);
   if (wanted.length + others.length > 0)
-    console.log('"node test/run.mjs test/FILE.test.ts" runs one, and ".ci/run --full" all.');
+    console.log('"node test/run.ts test/FILE.test.ts" runs one, and ".ci/run --full" all.');
 }
 
 /** A group starts at the place of its most important file. */
 function jobsInOrder(rows: readonly Row[]): Job[] {
   const placeOf = (job: Job): number => Math.min(...job.rows.map((row) => rows.indexOf(row)));
   const byName = rows.toSorted((one, other) => (one.file < other.file ? -1 : 1));
-  return jobsOf(tests, byName).sort((one, other) => placeOf(one) - placeOf(other));
+  return jobsOf(byName).sort((one, other) => placeOf(one) - placeOf(other));
 }
 
 /** Runs as many of the files as fit, and adds the verdicts. Resolves with the files that have no result. */

@@ -9,9 +9,9 @@ import { withTools } from '../harness/tools.ts';
 import { fails, hangs, lastLines, smallProject } from './small-project.ts';
 
 test.serial('it passes with a flaky file, and names it before its last line', async (t) => {
-  const { code, stdout, stderr } = await smallProject(t, { 'cluster/gate': [fails] }).ci('packaged_node');
+  const { code, stdout, stderr } = await smallProject(t, { 'cluster/gate': [fails] }).ci('suites');
   t.is(code, 0, stdout + stderr);
-  t.deepEqual(lastLines(stdout, 3), ['flaky', '  dist/test/cluster/gate.test.js (unsteady)', '2 passed, 0 failed']);
+  t.deepEqual(lastLines(stdout, 3), ['flaky', '  test/cluster/gate.test.ts (unsteady)', '2 passed, 0 failed']);
 });
 
 withTools('git').serial(
@@ -19,7 +19,7 @@ withTools('git').serial(
   async (t) => {
     const names = ['cluster/gate', 'cluster/a'];
     const { ci, commit, runsOf, write } = smallProject(t, Object.fromEntries(names.map((name) => [name, ['']])));
-    const gate = async () => [...lastLines((await ci('packaged_node', 'changes')).stdout, 1), ...names.map(runsOf)];
+    const gate = async () => [...lastLines((await ci('suites', 'changes')).stdout, 1), ...names.map(runsOf)];
     write('.ci/last-full-run', await commit('server/node.ts'));
     await commit('README.md');
     t.deepEqual(await gate(), ['2 passed, 0 failed', 1, 0]);
@@ -27,7 +27,7 @@ withTools('git').serial(
     await commit('README.md');
     t.deepEqual(await gate(), ['4 passed, 0 failed', 2, 1]);
 
-    write('dist/test/cluster/a.test.js', "import test from 'ava'; test('a', (t) => t.fail());");
+    write('test/cluster/a.test.ts', "import test from 'ava'; test('a', (t) => t.fail());");
     t.deepEqual(await gate(), ['2 passed, 1 failed', 3, 1]);
   },
 );
@@ -48,8 +48,8 @@ test.serial('a full run has a new seed, which it prints, and keeps when it is re
 });
 
 test.serial('--resume runs what has failed, has not ended or was edited, and a plain run everything', async (t) => {
-  const waitsForOthers = `const done = () => readFileSync(new URL('../../../.test-results/passed-packaged_node', runs), 'utf8');
-    const failed = () => readFileSync(new URL('../../../.test-results/failed', runs), 'utf8');
+  const waitsForOthers = `const done = () => readFileSync(new URL('../.test-results/passed-suites', runs), 'utf8');
+    const failed = () => readFileSync(new URL('../.test-results/failed', runs), 'utf8');
     const poll = setInterval(() => {
       try { if (done().split('\\n').length === 3 && failed()) process.kill(process.ppid, 'SIGKILL'), clearInterval(poll); } catch {}
     }, 20);
@@ -78,8 +78,7 @@ test.serial('the shards together run each file once', async (t) => {
 });
 
 test.serial('it fails if a test has changed the checkout, also in a file that git ignores', async (t) => {
-  const writes =
-    "for (const name of ['new.log', '.gitignore']) appendFileSync(new URL('../../../' + name, runs), '*.log');";
+  const writes = "for (const name of ['new.log', '.gitignore']) appendFileSync(new URL('../' + name, runs), '*.log');";
   const { code, stdout } = await smallProject(t, { 'cluster/a': [writes] }).full();
   t.is(code, 1);
   t.deepEqual(lastLines(stdout, 3).sort(), [

@@ -29,7 +29,7 @@ interface Download {
   fetch(): Promise<unknown>;
 }
 
-const root = join(import.meta.dirname, '../../..');
+const root = join(import.meta.dirname, '../..');
 const builds = missingBuilder === undefined;
 const installsWith = (program: string): boolean => builds && process.getuid?.() === 0 && pathOf(program) !== undefined;
 const hasHistory = existsSync(join(root, '.git')) && pathOf('git') !== undefined && pathOf('flock') !== undefined;

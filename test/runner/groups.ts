@@ -6,24 +6,26 @@ import { type Duration, isShort, type Row } from './table.ts';
 
 /** One process of ava. */
 export interface Job extends Duration {
-  /** The compiled file, from the project's root. */
+  /** The file, from the project's root. */
   readonly path: string;
   /** The test files that it runs. */
   readonly rows: readonly Row[];
 }
 
-function textOf(tests: string, file: string): string {
-  return existsSync(join(tests, file)) ? readFileSync(join(tests, file), 'utf8') : '';
+const groupFolder = 'dist/groups';
+
+function textOf(file: string): string {
+  return existsSync(join('test', file)) ? readFileSync(join('test', file), 'utf8') : '';
 }
 
-/** The text of a compiled file and of the helpers that it imports, directly or not, without one of them. */
-export function textsOf(tests: string, file: string, without: string): string[] {
-  const used = new Map([[file, textOf(tests, file)]]);
+/** The text of a file and of the helpers that it imports, directly or not, without one of them. */
+export function textsOf(file: string, without: string): string[] {
+  const used = new Map([[file, textOf(file)]]);
   for (const [each, text] of used) {
     for (const [, path] of text.matchAll(/from ['"](\.[^'"]+)/g)) {
       const imported = join(dirname(each), path!);
       if (imported.startsWith('..') || imported === without || used.has(imported)) continue;
-      used.set(imported, textOf(tests, imported));
+      used.set(imported, textOf(imported));
     }
   }
   return [...used.values()];
@@ -47,7 +49,7 @@ const realSigns = [
   /\b(withTools|withEtcd|withOpenssl|testUnless|startRollcall|spawnRollcall|spawnProgram|execute)\(/,
 ];
 /** Its functions that start processes are signs themselves. */
-const processHarness = 'harness/rollcall.js';
+const processHarness = 'harness/rollcall.ts';
 /** The most files in a group, by their kind. */
 const groupMax = { computes: 16, real: 3 } as const;
 /** A file with real time is in a group only if it takes no more processor time than this. */
@@ -59,28 +61,28 @@ interface Group {
 }
 
 /** Undefined for a file that stays alone. Those of the long suites do, so that CI can repeat one. */
-function kindOf(tests: string, row: Row): keyof typeof groupMax | undefined {
+function kindOf(row: Row): keyof typeof groupMax | undefined {
   if (!isShort(row)) return undefined;
-  const texts = textsOf(tests, `${row.file}.test.js`, processHarness);
+  const texts = textsOf(`${row.file}.test.ts`, processHarness);
   const has = (signs: readonly RegExp[]): boolean => texts.some((text) => signs.some((sign) => sign.test(text)));
   if (has(ownProcessSigns)) return undefined;
   if (!has(realSigns)) return 'computes';
   return row.busySeconds <= realSecondsMax ? 'real' : undefined;
 }
 
-/** The jobs for these files, which are compiled into `tests`. It writes a file for each group, which imports its members. */
-export function jobsOf(tests: string, rows: readonly Row[]): Job[] {
+/** The jobs for these files. It writes a file for each group, which imports its members. */
+export function jobsOf(rows: readonly Row[]): Job[] {
   const jobs: Job[] = [];
   const groups: Record<keyof typeof groupMax, Group[]> = { computes: [], real: [] };
   for (const row of rows) {
-    const file = `${row.file}.test.js`;
-    const kind = kindOf(tests, row);
+    const file = `${row.file}.test.ts`;
+    const kind = kindOf(row);
     if (kind === undefined) {
-      jobs.push(jobOf(`${tests}/${file}`, [row]));
+      jobs.push(jobOf(`test/${file}`, [row]));
       continue;
     }
     // Ava refuses a title that a process has already.
-    const declarations = textOf(tests, file).matchAll(/(?:\btest(?:\.serial)?|^\w+|\))\(\s*(['"`].+?['"`]),/gm);
+    const declarations = textOf(file).matchAll(/(?:\btest(?:\.serial)?|^\w+|\))\(\s*(['"`].+?['"`]),/gm);
     const titles = [...declarations].map(([, title]) => title!);
     const last = groups[kind].at(-1);
     if (
@@ -92,24 +94,24 @@ export function jobsOf(tests: string, rows: readonly Row[]): Job[] {
     groups[kind].at(-1)!.rows.push(row);
     groups[kind].at(-1)!.titles.push(...titles);
   }
-  rmSync(join(tests, 'groups'), { recursive: true, force: true });
-  mkdirSync(join(tests, 'groups'));
+  rmSync(groupFolder, { recursive: true, force: true });
+  mkdirSync(groupFolder, { recursive: true });
   for (const { rows: members } of Object.values(groups).flat()) {
     if (members.length === 1) {
-      jobs.push(jobOf(`${tests}/${members[0]!.file}.test.js`, members));
+      jobs.push(jobOf(`test/${members[0]!.file}.test.ts`, members));
       continue;
     }
-    const path = `${tests}/groups/from-${members[0]!.file.replaceAll('/', '-')}.test.js`;
-    writeFileSync(path, members.map(({ file }) => `import '../${file}.test.js';\n`).join(''));
+    const path = `${groupFolder}/from-${members[0]!.file.replaceAll('/', '-')}.test.ts`;
+    writeFileSync(path, members.map(({ file }) => `import '../../test/${file}.test.ts';\n`).join(''));
     jobs.push(jobOf(path, members));
   }
   return jobs;
 }
 
 /** The file of a job that declares the test with this title. Undefined if no file spells the title out. */
-export function pathWith(tests: string, { rows }: Job, title: string): string | undefined {
-  const file = rows.map((row) => `${row.file}.test.js`).find((each) => textOf(tests, each).includes(title));
-  return file && `${tests}/${file}`;
+export function pathWith({ rows }: Job, title: string): string | undefined {
+  const file = rows.map((row) => `${row.file}.test.ts`).find((each) => textOf(each).includes(title));
+  return file && `test/${file}`;
 }
 
 export function jobOf(path: string, rows: readonly Row[]): Job {

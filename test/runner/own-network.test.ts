@@ -11,8 +11,8 @@ import { testUnless } from '../harness/tools.ts';
 import { smallProject } from './small-project.ts';
 
 const withMachine = testUnless(missingIsolation('curl', 'setpriv'));
-const compiled = (path: string) => join(import.meta.dirname, '..', path);
-const imported = (path: string) => `(await import('${pathToFileURL(compiled(path))}'))`;
+const pathOf = (path: string) => join(import.meta.dirname, '..', path);
+const imported = (path: string) => `(await import('${pathToFileURL(pathOf(path))}'))`;
 const outsideLauncher = ['env', 'TEST_ROLLCALL_NETWORK='];
 
 const listener = `const note = (text) => console.log('got ' + text);
@@ -46,7 +46,7 @@ async function machineWithNeighbor(t: ExecutionContext) {
 withMachine('a test cannot reach a neighbor of its machine', async (t) => {
   const { run, hasHeardOnlyTheControl } = await machineWithNeighbor(t);
   const { directory } = smallProject(t, { 'dns/a': [knocks('test')] });
-  const { stdout } = await run('env', '-C', directory, process.execPath, 'test/run.mjs');
+  const { stdout } = await run('env', '-C', directory, process.execPath, 'test/run.ts');
   t.regex(stdout, /^2 passed, 0 failed$/m);
   t.notRegex(stdout, /No network namespace/);
   await hasHeardOnlyTheControl();
@@ -55,7 +55,7 @@ withMachine('a test cannot reach a neighbor of its machine', async (t) => {
 withMachine('a script cannot reach it either, and keeps its arguments and its exit code', async (t) => {
   const { run, hasHeardOnlyTheControl } = await machineWithNeighbor(t);
   const { directory, write } = smallProject(t, {});
-  const enter = `await ${imported('harness/own-network.js')}.enterOwnNetwork();`;
+  const enter = `await ${imported('harness/own-network.ts')}.enterOwnNetwork();`;
   write('script.js', `${enter} ${knocks('script')} console.log(process.argv[2]); process.exitCode = 7;`);
   t.like(await run(process.execPath, join(directory, 'script.js'), 'a "b"'), { code: 7, stdout: 'a "b"\n' });
   await hasHeardOnlyTheControl();
@@ -64,8 +64,8 @@ withMachine('a script cannot reach it either, and keeps its arguments and its ex
 withMachine('simulated time refuses a script that lacks the launcher', async (t) => {
   const { run } = await machineWithNeighbor(t);
   const made = [
-    `${imported('harness/simulated-clock.js')}.SimulatedClock`,
-    `${imported('simulation/timeline.js')}.Timeline`,
+    `${imported('harness/simulated-clock.ts')}.SimulatedClock`,
+    `${imported('simulation/timeline.ts')}.Timeline`,
   ];
   for (const each of made) {
     const { code, stderr } = await run(process.execPath, '--input-type=module', '-e', `new ${each}()`);
@@ -78,7 +78,7 @@ test('without namespaces, the tests pass on loopback, and the run says so', asyn
   const { directory, inside, write } = smallProject(t, { 'dns/a': [''] });
   write('programs/unshare', '#!/bin/sh\necho "unshare: Operation not permitted" >&2; exit 1\n');
   const env = { PATH: `${join(directory, 'programs')}:${process.env.PATH}` };
-  const { stdout } = await inside([...outsideLauncher, process.execPath, 'test/run.mjs'], env);
+  const { stdout } = await inside([...outsideLauncher, process.execPath, 'test/run.ts'], env);
   t.regex(
     stdout,
     /^No network namespace is available \(.+\), so this run is not isolated .*loopback\.\n2 passed, 0 failed$/m,
@@ -87,8 +87,8 @@ test('without namespaces, the tests pass on loopback, and the run says so', asyn
 
 test('the simulator, the fuzzer and the benchmark start through the launcher', async (t) => {
   const { inside } = smallProject(t, {});
-  for (const script of ['simulation/simulate.js', 'fuzz/fuzz.js', 'bench/bench.js']) {
-    const command = [...outsideLauncher, `PATH=${temporaryDirectory(t)}`, process.execPath, compiled(script), '--help'];
+  for (const script of ['simulation/simulate.ts', 'fuzz/fuzz.ts', 'bench/bench.ts']) {
+    const command = [...outsideLauncher, `PATH=${temporaryDirectory(t)}`, process.execPath, pathOf(script), '--help'];
     t.regex((await inside(command)).stderr, /^No network namespace is available/, script);
   }
 });

@@ -11,17 +11,17 @@ import type { Row } from './table.ts';
 const quickSign = /\b(isQuick|isInstalled|missingTools|withTools|withEtcd|withOpenssl)\b/;
 
 /** Whether `npm test` leaves out some of the file's work, so that CI must run it again. */
-export function isShortened(tests: string, file: string): boolean {
-  return textsOf(tests, `${file}.test.js`, 'harness/tools.js').some((text) => quickSign.test(text));
+export function isShortened(file: string): boolean {
+  return textsOf(`${file}.test.ts`, 'harness/tools.ts').some((text) => quickSign.test(text));
 }
 
 /** A proposal: the quick suite, and as areas the directory that the file mirrors and those that it imports. */
-export function newRow(tests: string, file: string): Row {
+export function newRow(file: string): Row {
   const path = `test/${file}.test.ts`;
   const imported = importsOf(path, readFileSync(path, 'utf8')).filter((name) => !name.startsWith('test/'));
   const areas = [...new Set([file, ...imported].map(dirname))].filter((area) => area !== '.' && existsSync(area));
   const row = { file, suites: ['quick'], seconds: 1, busySeconds: 1, areas };
-  return isShortened(tests, file) ? { ...row, suites: ['quick', 'rest'], shortSeconds: 1 } : row;
+  return isShortened(file) ? { ...row, suites: ['quick', 'rest'], shortSeconds: 1 } : row;
 }
 
 /** The rows with the durations of the jobs that have passed. The files of a group share its time evenly. */

@@ -1,4 +1,4 @@
-// Which failed files `test/run.mjs` runs once more, and how the run ends then.
+// Which failed files `test/run.ts` runs once more, and how the run ends then.
 
 import { join } from 'node:path';
 import test from 'ava';
@@ -19,7 +19,7 @@ for (const [problem, code] of Object.entries({
     const { code: exitCode, stdout } = await run(repeats);
     t.is(exitCode, 0, stdout);
     const [flaky, counts] = lastLines(stdout, 2);
-    t.true(flaky!.startsWith(`flaky: dist/test/cluster/a.test.js (${problem}`), stdout);
+    t.true(flaky!.startsWith(`flaky: test/cluster/a.test.ts (${problem}`), stdout);
     t.is(counts, '4 passed, 0 failed');
     t.deepEqual([runsOf('cluster/a'), runsOf('cluster/b')], [2, 1]);
   });
@@ -33,7 +33,7 @@ for (const [what, code] of Object.entries({
   test(`a long file that ${what} is ended and repeated`, async (t) => {
     const { code: exitCode, stdout } = await smallProject(t, { 'cluster/a': [code] }, '20s').run(repeats);
     t.is(exitCode, 0, stdout);
-    t.deepEqual(lastLines(stdout, 2), ['flaky: dist/test/cluster/a.test.js (a timeout)', '2 passed, 0 failed']);
+    t.deepEqual(lastLines(stdout, 2), ['flaky: test/cluster/a.test.ts (a timeout)', '2 passed, 0 failed']);
   });
 }
 
@@ -41,7 +41,7 @@ test.serial('a file that fails twice fails the run', async (t) => {
   const { run, runsOf } = smallProject(t, { 'cluster/a': [fails, fails] });
   const { code, stdout } = await run(repeats);
   t.is(code, 1);
-  t.regex(stdout, /^failed: dist\/test\/cluster\/a.test.js: unsteady\nfailed again: .*\n1 passed, 1 failed\n$/m);
+  t.regex(stdout, /^failed: test\/cluster\/a.test.ts: unsteady\nfailed again: .*\n1 passed, 1 failed\n$/m);
   t.is(runsOf('cluster/a'), 2);
 });
 
@@ -59,7 +59,7 @@ test.serial('a short file is not repeated, and fails the run', async (t) => {
 
 test.serial('an unexpected skip fails the run, also beside a file that would pass the second time', async (t) => {
   const { run, write } = smallProject(t, { 'cluster/a': [fails], 'cluster/b': [''] });
-  write('dist/test/cluster/b.test.js', "import test from 'ava'; test.skip('b (not installed: etcd)', () => {});");
+  write('test/cluster/b.test.ts', "import test from 'ava'; test.skip('b (not installed: etcd)', () => {});");
   const { code, stdout } = await run({ ...repeats, ROLLCALL_TEST_SKIPS: join(root, '.ci/expected-skips') });
   t.is(code, 1);
   t.regex(stdout, /^failed: \S+: unexpected skip: /m);

@@ -23,7 +23,7 @@ export interface FileOutcome {
 }
 
 export interface AvaRun {
-  /** By the path of the compiled file. */
+  /** By the path of the file. */
   readonly files: Map<string, FileOutcome>;
   /** Failures that belong to no file. */
   readonly problems: string[];
@@ -43,7 +43,7 @@ export interface AvaOptions {
   readonly failsFast?: boolean | undefined;
 }
 
-const ava = join(import.meta.dirname, '../../../node_modules/.bin/ava');
+const ava = join(import.meta.dirname, '../../node_modules/.bin/ava');
 const progressMs = 20_000;
 /** Ava prints a failure after it has reported it. */
 const printMs = 200;

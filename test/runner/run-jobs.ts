@@ -2,6 +2,7 @@
 // suites where that is asked for, and tells results.ts about each file as soon as it has ended.
 
 import { appendFileSync, readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { downloadFor } from './downloads.ts';
 import { type Job, pathWith } from './groups.ts';
 import { hasPassedIn, notePassed, noteResult } from './results.ts';
@@ -37,8 +38,6 @@ function take(name: string): string | undefined {
 /** run.ts describes these variables. */
 export const settings = { stage: take('STAGE'), shard: take('SHARD'), records: take('RECORD') !== undefined };
 const [countsFile, skipsFile, repeatSeconds] = [take('COUNTS'), take('SKIPS'), take('REPEAT_SECONDS')];
-/** Where the tests are compiled to. */
-export const tests = `${process.env.ROLLCALL_DIST ?? 'dist'}/test`;
 
 const expectedSkips = skipsFile
   ? readFileSync(skipsFile, 'utf8')
@@ -65,11 +64,9 @@ export async function runJobs(jobs: readonly Job[], options: RunOptions = {}): P
   const { avaArgs = [], isQuick = false } = options;
   const isWhole = avaArgs.every((argument) => argument.startsWith('--concurrency='));
   const env: NodeJS.ProcessEnv = { ...process.env, ROLLCALL_TEST_GROUPS: avaArgs.length === 0 ? '1' : '' };
-  if (isQuick) {
-    env.ROLLCALL_TEST_QUICK = '1';
-    // These tests download nothing, and Node 20 would read the file at each of their many starts.
-    delete env.NODE_EXTRA_CA_CERTS;
-  }
+  if (isQuick) env.ROLLCALL_TEST_QUICK = '1';
+  // Otherwise each process strips the types of its several hundred modules again.
+  env.NODE_COMPILE_CACHE ??= resolve('dist/compile-cache');
   const onOutcome = (path: string, outcome: FileOutcome): void => {
     const hasFailed = failuresOf(outcome).length > 0;
     if (!hasFailed && !isWhole) return;
@@ -98,7 +95,7 @@ export async function runJobs(jobs: readonly Job[], options: RunOptions = {}): P
   const outcomes = [...files.values()];
   const named = (path: string, failure: string): string => {
     const job = jobs.find((each) => each.path === path);
-    return `${(job && pathWith(tests, job, failure)) ?? path}: ${failure}`;
+    return `${(job && pathWith(job, failure)) ?? path}: ${failure}`;
   };
   return {
     passed: outcomes.reduce((sum, { passed }) => sum + passed, 0),

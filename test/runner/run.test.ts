@@ -1,4 +1,4 @@
-// What `test/run.mjs` says about tests that hang, are skipped or leave something. Its output is all that CI leaves.
+// What `test/run.ts` says about tests that hang, are skipped or leave something. Its output is all that CI leaves.
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,7 +19,7 @@ const hasEnded = (pid: string | undefined) => () => {
 test('a skip that is not expected counts as a failure', async (t) => {
   const { run, write } = smallProject(t, { 'cluster/a': [''] });
   write(
-    'dist/test/cluster/a.test.js',
+    'test/cluster/a.test.ts',
     `import test from 'ava';
     test('runs', (t) => t.is(1, 1));
     test.skip('one (not installed: fabio)', () => {});
@@ -31,7 +31,7 @@ test('a skip that is not expected counts as a failure', async (t) => {
 });
 
 test('a test process that is ended shows the last output of what it started, which ends, too', async (t) => {
-  const harness = pathToFileURL(join(import.meta.dirname, '../harness/rollcall.js'));
+  const harness = pathToFileURL(join(import.meta.dirname, '../harness/rollcall.ts'));
   const text = `const { spawnProgram } = await import('${harness}');
     const running = spawnProgram(t, ['sh', '-c', 'echo "I am $$"; exec sleep 1000']);
     await running.waitFor('I am');
@@ -54,6 +54,6 @@ test('a relative path leads out of the checkout, and a process that is left is n
   const [, where, pid] = /^in (\S+) (\d+)$/m.exec(stdout + stderr)!;
   t.deepEqual([code, existsSync(join(directory, 'password')), existsSync(where!)], [0, false, false]);
   if (process.platform !== 'linux') return void process.kill(Number(pid));
-  t.regex(stdout, /^left running by dist\/test\/cluster\/a.test.js: sleep 1000$/m);
+  t.regex(stdout, /^left running by test\/cluster\/a.test.ts: sleep 1000$/m);
   await eventually('the end of the process', hasEnded(pid));
 });

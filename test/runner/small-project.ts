@@ -19,30 +19,29 @@ export function smallProject(t: Scope, files: Readonly<Record<string, Attempts>>
     mkdirSync(dirname(join(directory, path)), { recursive: true });
     writeFileSync(join(directory, path), text, { mode: 0o755 });
   };
-  const { engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-  write('package.json', JSON.stringify({ type: 'module', engines, scripts: { build: 'true', verify: 'true' } }));
+  write('package.json', JSON.stringify({ type: 'module', scripts: { build: 'true', verify: 'true' } }));
   write('.gitignore', 'node_modules\ndist\n.test-results\n');
   symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'));
   write(
     'ava.config.mjs',
-    `import { runnerSettings } from '${pathToFileURL(join(import.meta.dirname, 'ava-events.js'))}';
-    const require = [${JSON.stringify(join(import.meta.dirname, 'file-process.js'))}];
-    export default { files: ['dist/**/*.test.js'], workerThreads: false, require, timeout: '${timeout}', ...runnerSettings };`,
+    `import { runnerSettings } from '${pathToFileURL(join(import.meta.dirname, 'ava-events.ts'))}';
+    const require = [${JSON.stringify(join(import.meta.dirname, 'file-process.ts'))}];
+    export default { files: ['test/**/*.test.ts', 'dist/groups/*.test.ts'], extensions: ['ts'], workerThreads: false, require, timeout: '${timeout}', ...runnerSettings };`,
   );
   const suitesOf = (name: string) =>
     name.startsWith('cluster/gate') ? 'long gate' : name.startsWith('cluster/') ? 'long' : 'quick';
   const rows = Object.keys(files).map(
     (name) => `${name}\t${suitesOf(name)}\t1\t1\t-\t${name.startsWith('cluster/') ? 'server' : 'dns'}`,
   );
+  mkdirSync(join(directory, 'dist'));
   write('test/files.tsv', ['file', ...rows].join('\n'));
   for (const [name, [first, later = '']] of Object.entries(files)) {
-    write(`test/${name}.test.ts`, '');
     write(
-      `dist/test/${name}.test.js`,
+      `test/${name}.test.ts`,
       `import { spawn } from 'node:child_process';
       import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
       import test from 'ava';
-      const runs = new URL(import.meta.url + '.runs');
+      const runs = new URL('../../dist/${name.replace('/', '-')}.runs', import.meta.url);
       appendFileSync(runs, 'x');
       test.serial('steady', (t) => t.pass());
       test.serial('unsteady', async (t) => {
@@ -51,25 +50,21 @@ export function smallProject(t: Scope, files: Readonly<Record<string, Attempts>>
       });`,
     );
   }
-  for (const path of ['.ci', 'deploy/package/parts.json'])
-    cpSync(join(root, path), join(directory, path), { recursive: true });
-  symlinkSync(join(root, 'test/run.mjs'), join(directory, 'test/run.mjs'));
-  write('dist/test/runner/check.js', `import '${pathToFileURL(join(import.meta.dirname, 'check.js'))}';`);
-  // A stage of CI asks npx for its version of Node.js.
-  write('programs/npx', `#!/bin/sh\necho '${process.execPath}'\n`);
+  cpSync(join(root, '.ci'), join(directory, '.ci'), { recursive: true });
+  symlinkSync(join(root, 'test/run.ts'), join(directory, 'test/run.ts'));
+  write('test/runner/check.ts', `import '${pathToFileURL(join(import.meta.dirname, 'check.ts'))}';`);
   const inside = (command: readonly string[], env: Record<string, string> = {}) =>
     execute('sh', ['-c', 'cd "$0" && exec "$@"', directory, ...command], { env, timeoutMs: 200_000 });
-  const ci = (...args: string[]) =>
-    inside(['.ci/run', ...args], { PATH: `${join(directory, 'programs')}:${process.env.PATH}` });
+  const ci = (...args: string[]) => inside(['.ci/run', ...args]);
   return {
     directory,
     write,
     inside,
-    run: (env: Record<string, string> = {}) => inside([process.execPath, 'test/run.mjs', '--full'], env),
-    check: (...args: string[]) => inside([process.execPath, join(import.meta.dirname, 'check.js'), ...args]),
+    run: (env: Record<string, string> = {}) => inside([process.execPath, 'test/run.ts', '--full'], env),
+    check: (...args: string[]) => inside([process.execPath, join(import.meta.dirname, 'check.ts'), ...args]),
     ci,
     /** One stage of the full run. */
-    full: (...args: string[]) => ci('--full', ...args, 'packaged_node'),
+    full: (...args: string[]) => ci('--full', ...args, 'suites'),
     /** Changes the file, and resolves with the new commit. */
     async commit(path: string): Promise<string> {
       write(path, String(Math.random()));
@@ -80,7 +75,7 @@ export function smallProject(t: Scope, files: Readonly<Record<string, Attempts>>
       return stdout;
     },
     runsOf(name: string): number {
-      const runs = join(directory, `dist/test/${name}.test.js.runs`);
+      const runs = join(directory, `dist/${name.replace('/', '-')}.runs`);
       return existsSync(runs) ? readFileSync(runs).length : 0;
     },
   };

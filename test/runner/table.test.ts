@@ -31,10 +31,7 @@ test('every area exists, and every file has one', (t) => {
 });
 
 test('each file of which `npm test` runs only a part is in the selection rest', (t) => {
-  const tests = join(import.meta.dirname, '..');
-  const lost = rowsOf(rows, ['quick']).filter(
-    ({ file, suites }) => !suites.includes('rest') && isShortened(tests, file),
-  );
+  const lost = rowsOf(rows, ['quick']).filter(({ file, suites }) => !suites.includes('rest') && isShortened(file));
   t.deepEqual(lost, []);
 });
 

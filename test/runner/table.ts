@@ -7,7 +7,7 @@ import { join } from 'node:path';
 /** Each file is in exactly one of these. */
 export const suites = ['quick', 'main', 'long', 'nightly', 'machines'] as const;
 /** Files of any suite that a stage of CI runs. */
-export const selections = ['gate', 'rest', 'proxy', 'edge-on-etcd'] as const;
+export const selections = ['gate', 'rest', 'edge-on-etcd'] as const;
 
 export interface Duration {
   /** From start to end, beside other files on two cores. */

@@ -17,7 +17,7 @@ test('each member that a planted bug replaces exists', (t) => {
 test('each text that an old fault of joining replaces stands exactly once in its file', (t) => {
   for (const [fault, { edits }] of Object.entries(oldFaults)) {
     for (const [file, right] of edits) {
-      const source = readFileSync(join(import.meta.dirname, '../..', `${file}.js`), 'utf8');
+      const source = readFileSync(join(import.meta.dirname, '../..', `${file}.ts`), 'utf8');
       t.is(source.split(right).length - 1, 1, `${fault}: "${right}" in ${file}`);
     }
   }

@@ -9,17 +9,17 @@ const seed = process.env.ROLLCALL_TEST_SEED ?? '1';
 const timeoutMs = 20 * 60_000;
 
 for (const [script, ...flags] of [
-  'simulation/simulate.js --count=20',
-  'simulation/simulate.js --count=10 --proxied',
-  'simulation/simulate.js --count=10 --secured',
-  'simulation/simulate.js --count=3 --greedy',
-  'simulation/simulate.js --count=2 --crowd',
-  'simulation/simulate.js --count=15 --edge',
-  'simulation/simulate.js --count=5 --sites',
-  'simulation/simulate.js --count=15 --api',
-  'simulation/simulate.js --count=15 --intentions',
-  'simulation/simulate.js --count=5 --join',
-  'fuzz/fuzz.js --count=100000',
+  'simulation/simulate.ts --count=20',
+  'simulation/simulate.ts --count=10 --proxied',
+  'simulation/simulate.ts --count=10 --secured',
+  'simulation/simulate.ts --count=3 --greedy',
+  'simulation/simulate.ts --count=2 --crowd',
+  'simulation/simulate.ts --count=15 --edge',
+  'simulation/simulate.ts --count=5 --sites',
+  'simulation/simulate.ts --count=15 --api',
+  'simulation/simulate.ts --count=15 --intentions',
+  'simulation/simulate.ts --count=5 --join',
+  'fuzz/fuzz.ts --count=100000',
 ].map((line) => line.split(' '))) {
   test.serial(`new seeds: ${script} ${flags.join(' ')}`, async (t) => {
     t.timeout(timeoutMs);

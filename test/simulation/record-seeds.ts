@@ -1,4 +1,4 @@
-// `node dist/test/simulation/record-seeds.js [PATTERN…]`: runs the tests of planted bugs, and writes the
+// `node test/simulation/record-seeds.ts [PATTERN…]`: runs the tests of planted bugs, and writes the
 // seeds that showed them to planted-seeds.json. A seed that still shows its bug stays. Patterns select
 // tests by their titles, as ava's --match does. A whole run that passes drops the bugs that are gone.
 
@@ -15,7 +15,7 @@ const files = [
   'edge/intentions/intentions',
   'join/join',
   '../server/raft/mutations',
-].map((name) => join(import.meta.dirname, `${name}.test.js`));
+].map((name) => join(import.meta.dirname, `${name}.test.ts`));
 const everyBug = ['found out: *', 'it finds the fault *', 'found by random schedules: *'];
 
 const patterns = process.argv.slice(2);
@@ -24,8 +24,8 @@ const scratch = mkdtempSync(join(tmpdir(), 'rollcall-seeds-'));
 // The files run at the same time, so they only append to it.
 const findings = join(scratch, 'found');
 writeFileSync(findings, '');
-const { status } = spawnSync(process.execPath, ['test/run.mjs', ...matches, ...files], {
-  cwd: join(import.meta.dirname, '../../..'),
+const { status } = spawnSync(process.execPath, ['test/run.ts', ...matches, ...files], {
+  cwd: join(import.meta.dirname, '../..'),
   env: { ...process.env, ROLLCALL_TEST_FOUND_SEEDS: findings },
   stdio: 'inherit',
 });

@@ -46,7 +46,7 @@ testUnless(missingBuilder ?? (await missingMachine()))('the package works on a b
   await succeed('rollcall put a b');
   await succeed('systemctl is-active rollcall-backup.timer');
 
-  copyFileSync(join(import.meta.dirname, 'restarts-under-load.js'), join(root, 'srv/restarts.mjs'));
+  copyFileSync(join(import.meta.dirname, 'restarts-under-load.ts'), join(root, 'srv/restarts.mjs'));
   const restarts = 'rollcall-dns=10 rollcall-agent=3 rollcall-proxy=3';
   const { asked, failed } = JSON.parse(await succeed(`${packagedNode} /srv/restarts.mjs ${restarts}`));
   t.log(asked);

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execute } from '../harness/rollcall.ts';
 
-const root = join(import.meta.dirname, '../../..');
+const root = join(import.meta.dirname, '../..');
 const { node } = JSON.parse(readFileSync(join(root, 'deploy/package/parts.json'), 'utf8')) as {
   readonly node: { readonly version: string };
 };
@@ -19,7 +19,7 @@ export const missingBuilder: string | undefined =
 
 /** Writes the packages for this machine's architecture to `out`. */
 export async function buildPackages(out: string, ...flags: string[]): Promise<void> {
-  const build = join(root, 'dist/deploy/package/package.js');
+  const build = join(root, 'deploy/package/package.ts');
   const args = [build, `--out=${out}`, `--arch=${process.arch}`, '--fast', ...flags];
   const { code, stdout, stderr } = await execute(process.execPath, args, { timeoutMs: buildMs });
   if (code !== 0) throw new Error(`${args.join(' ')}: ${code}\n${stdout}${stderr}`);

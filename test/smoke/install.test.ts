@@ -10,7 +10,7 @@ import { freePorts } from '../harness/free-ports.ts';
 import { execute, memoryDirectory, type Output, spawnProgram, temporaryDirectory } from '../harness/rollcall.ts';
 import { withTools } from '../harness/tools.ts';
 
-const root = join(import.meta.dirname, '../../..');
+const root = join(import.meta.dirname, '../..');
 const installMs = 600_000;
 const test = withTools('git', 'dig').serial;
 

@@ -1,4 +1,4 @@
-// A program for a host with the package: `node restarts-under-load.js UNIT=COUNT …` restarts units,
+// A program for a host with the package: `node restarts-under-load.ts UNIT=COUNT …` restarts units,
 // or installs packages (`/srv/next.deb=1`), while clients use all roles. It prints as JSON how many
 // requests there were and which failed. A client gives up when real ones do: resolvers ask again
 // after five seconds, and all end after ten.

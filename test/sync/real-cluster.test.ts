@@ -9,7 +9,7 @@ testUnless(missingKubernetes ?? lanIsMissing)(
     t.timeout(600_000);
     const program = new Lan(t)
       .machine('172.16.39.1')
-      .start([process.execPath, join(import.meta.dirname, 'real-cluster.js')]);
+      .start([process.execPath, join(import.meta.dirname, 'real-cluster.ts')]);
     t.is((await program.ended).code, 0, program.output());
   },
 );

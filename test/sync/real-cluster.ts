@@ -2,14 +2,13 @@
 // real API server and a secured cluster.
 
 import assert from 'node:assert/strict';
-import { Closers } from '../../common/runtime/closers.ts';
 import { eventually } from '../harness/eventually.ts';
 import { hostNode } from '../harness/joined-cluster.ts';
 import { service, synced } from './objects.ts';
 import { RealSite, readerRole, readRules, shop } from './real-site.ts';
 
-const closers = new Closers();
-const scope = { teardown: (end: () => unknown) => closers.add(end), passed: false, log: console.log };
+const closers = new AsyncDisposableStack();
+const scope = { teardown: (end: () => void) => closers.defer(end), passed: false, log: console.log };
 try {
   const site = await RealSite.start(scope);
   const { core, kubernetes } = site;
@@ -98,5 +97,5 @@ try {
   await site.answers('web-shop');
   scope.passed = true;
 } finally {
-  await closers.close();
+  await closers.disposeAsync();
 }

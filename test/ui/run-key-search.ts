@@ -1,4 +1,4 @@
-// node dist/test/ui/run-key-search.js [--keys N]
+// node test/ui/run-key-search.ts [--keys N]
 //
 // Measures a search of the view Keys that must compare every name, and the top level of the tree, on a core
 // node and on a host. Meanwhile it reads one key from the core node again and again, to show any stall.

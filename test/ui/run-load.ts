@@ -1,4 +1,4 @@
-// node dist/test/ui/run-load.js [--minutes N] [--instances N] [--services N] [--changes N]
+// node test/ui/run-load.ts [--minutes N] [--instances N] [--services N] [--changes N]
 //
 // Measures the dashboard of an agent in Chromium while the registry changes all the time: how long
 // the page takes to react to a user, whether its memory grows, and what it costs the agent. Times

@@ -1,4 +1,4 @@
-// node dist/test/ui/run-screenshots.js [--dir DIR] [--open]
+// node test/ui/run-screenshots.ts [--dir DIR] [--open]
 //
 // Photographs every view of the dashboard with made-up data, light and dark, wide and narrow. Three
 // of the pictures are in the docs (ui/images). With --open, it only starts the clusters, for people

@@ -7,7 +7,7 @@ import type { ExecutionContext } from 'ava';
 import { extract } from 'tar-stream';
 import { memoryDirectory } from '../harness/rollcall.ts';
 
-const fixtures = join(import.meta.dirname, '../../../test/upgrade/fixtures');
+const fixtures = join(import.meta.dirname, '../../test/upgrade/fixtures');
 
 export const named = (prefix: string): string[] => readdirSync(fixtures).filter((name) => name.startsWith(prefix));
 

@@ -138,7 +138,7 @@ const inNamespace = testUnless(mayUnshare ? missingTools('ip') : 'unshare may no
 for (const name of named('joined-')) {
   inNamespace.serial(`${name}: core nodes, hosts, ACLs, a query and a sync go on where they were killed`, async (t) => {
     const { directory, expected } = await extracted<JoinedExpected>(t, name);
-    const script = [process.execPath, join(import.meta.dirname, 'open-joined-fixture.js'), directory];
+    const script = [process.execPath, join(import.meta.dirname, 'open-joined-fixture.ts'), directory];
     const { code, stdout, stderr } = await execute('unshare', [...namespaceFlags, ...script], { timeoutMs: 200_000 });
     t.is(code, 0, stderr);
     const { ofCores, ofHost } = JSON.parse(stdout) as JoinedExpected;

@@ -33,7 +33,7 @@ import {
   v3Calls,
 } from './sample-requests.ts';
 
-export const recordedPath = join(import.meta.dirname, '../../../test/upgrade/recorded-interface.txt');
+export const recordedPath = join(import.meta.dirname, '../../test/upgrade/recorded-interface.txt');
 
 /** Maps by id or name have the same keys in every run, because the samples do. Only the id of a member varies. */
 function fieldsOf(value: unknown, path = ''): string[] {

@@ -1,4 +1,4 @@
-// `open-joined-fixture.js DIRECTORY`: starts this build on an unpacked joined fixture, and uses the
+// `open-joined-fixture.ts DIRECTORY`: starts this build on an unpacked joined fixture, and uses the
 // cluster. It fails if something no longer works, and prints what the cluster has stored, which
 // fixtures.test.ts compares. That test runs it in a network namespace.
 

@@ -1,4 +1,4 @@
-// `node dist/test/upgrade/record-interface.js [BIN]`: adds what a build offers to the recorded
+// `node test/upgrade/record-interface.ts [BIN]`: adds what a build offers to the recorded
 // list; by default, this build. It never removes a line.
 
 import { readFileSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-// `node dist/test/upgrade/write-fixture.js BIN FILE.tar.gz`: lets the release whose bin/rollcall is
+// `node test/upgrade/write-fixture.ts BIN FILE.tar.gz`: lets the release whose bin/rollcall is
 // BIN fill the data directories of all roles, kills it, and packs them with a snapshot and with
 // what it answered. It uses every feature that the release has.
 
@@ -195,5 +195,5 @@ async function writeFixture(t: Scope, bin: string, file: string): Promise<void> 
 }
 
 const [bin, file] = process.argv.slice(2);
-if (bin === undefined || file === undefined) throw new Error('usage: write-fixture.js BIN FILE.tar.gz');
+if (bin === undefined || file === undefined) throw new Error('usage: write-fixture.ts BIN FILE.tar.gz');
 await withScope((t) => writeFixture(t, resolve(bin), resolve(file)));

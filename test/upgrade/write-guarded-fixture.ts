@@ -1,4 +1,4 @@
-// `node dist/test/upgrade/write-guarded-fixture.js FILE.tar.gz`: lets this build store traffic rules, an alias, named
+// `node test/upgrade/write-guarded-fixture.ts FILE.tar.gz`: lets this build store traffic rules, an alias, named
 // roles, single sign-on, earlier values and an enforced intention, kills it, and packs the data of its core node, hosts
 // and guards. It needs root. Its keys and passwords protect nothing.
 
@@ -61,5 +61,5 @@ async function writeFixture(t: Scope, file: string): Promise<void> {
 }
 
 const file = process.argv[2];
-if (file === undefined) throw new Error('usage: write-guarded-fixture.js FILE.tar.gz');
+if (file === undefined) throw new Error('usage: write-guarded-fixture.ts FILE.tar.gz');
 await runAsFixtureMachine((t) => writeFixture(t, resolve(file)));

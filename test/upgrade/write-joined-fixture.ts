@@ -1,4 +1,4 @@
-// `node dist/test/upgrade/write-joined-fixture.js BIN FILE.tar.gz`: lets the release whose bin/rollcall
+// `node test/upgrade/write-joined-fixture.ts BIN FILE.tar.gz`: lets the release whose bin/rollcall
 // is BIN found a joined cluster with ACLs, a prepared query and a sync, kills it, and packs its data
 // directories with what it answered. The script runs in namespaces with a host name, a boot id and a
 // /var/lib of their own, so the fixture says nothing about this machine. Its keys and tokens
@@ -61,7 +61,7 @@ async function writeFixture(t: Scope, bin: string, file: string): Promise<void> 
 }
 
 const [bin, file] = process.argv.slice(2);
-if (bin === undefined || file === undefined) throw new Error('usage: write-joined-fixture.js BIN FILE.tar.gz');
+if (bin === undefined || file === undefined) throw new Error('usage: write-joined-fixture.ts BIN FILE.tar.gz');
 if (process.pid === 1) {
   mkdirSync(directory);
   await withScope((t) => writeFixture(t, resolve(bin), resolve(file)));

@@ -1,4 +1,4 @@
-// `node dist/test/upgrade/write-virtual-fixture.js BIN FILE.tar.gz`: lets the release whose bin/rollcall
+// `node test/upgrade/write-virtual-fixture.ts BIN FILE.tar.gz`: lets the release whose bin/rollcall
 // is BIN give out virtual addresses and the token of a login, kills it, and packs its data directories
 // with what it answered. It needs root. It runs with a host name and a boot id of its own, so the
 // fixture says nothing about this machine. Its tokens protect nothing.
@@ -56,5 +56,5 @@ async function writeFixture(t: Scope, bin: string, file: string): Promise<void> 
 }
 
 const [bin, file] = process.argv.slice(2);
-if (bin === undefined || file === undefined) throw new Error('usage: write-virtual-fixture.js BIN FILE.tar.gz');
+if (bin === undefined || file === undefined) throw new Error('usage: write-virtual-fixture.ts BIN FILE.tar.gz');
 await runAsFixtureMachine((t) => writeFixture(t, resolvePath(bin), resolvePath(file)));

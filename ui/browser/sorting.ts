@@ -19,7 +19,7 @@ export function sortedList(services: ReadonlySignal<ReadonlyMap<string, ServiceR
   const isHeld = signal(false);
   /** Increases when the pause after the last sorting is over. */
   const round = signal(0);
-  let pause: number | undefined;
+  let pause: ReturnType<typeof setTimeout> | undefined;
   effect(() => {
     round.value;
     const before = labels.peek();

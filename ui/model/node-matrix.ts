@@ -1,6 +1,5 @@
 // What runs on which node, from the rows of the services.
 
-import { cached } from '../../common/runtime/cached.ts';
 import { conditionRank } from '../../registry/overview/condition.ts';
 import { letterOf } from '../../registry/overview/instance-state.ts';
 import { errorsLetter, type Mark, markLetters, markOfLetter, markSeverity } from './mark-shapes.ts';
@@ -41,7 +40,8 @@ export function nodeMatrix({ services, nodes }: Pick<Overview, 'services' | 'nod
     const { label, nodes: places } = row;
     const [states, tolerated] = [markLetters(row), new Set(row.tolerated)];
     for (const [index, name] of places.entries()) {
-      const node = cached(found, name, () => ({ answered: 0, total: 0, cells: new Map() }));
+      const node = found.get(name) ?? { answered: 0, total: 0, cells: new Map() };
+      found.set(name, node);
       const letter = states[index]!;
       node.total++;
       if (answeredLetters.has(letter) || tolerated.has(index)) node.answered++;

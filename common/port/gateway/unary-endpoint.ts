@@ -1,6 +1,6 @@
 // A unary call over HTTP: a body in, one JSON object out. It uses node:http's objects directly,
 // because this is the hot path of JSON clients: koa and its router answer 22,000 puts per second,
-// this code 35,000 (50 connections of `h2load --h1`, canned service, Node 20).
+// this code 35,000 (50 connections of `h2load --h1`, canned service).
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Logger } from '../../log.ts';

@@ -97,13 +97,9 @@ export async function replaceFiles(
 }
 
 async function writeDurably(file: string, content: string | Uint8Array): Promise<void> {
-  const handle = await fs.open(file, 'w', 0o600);
-  try {
-    await handle.writeFile(content);
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
+  await using handle = await fs.open(file, 'w', 0o600);
+  await handle.writeFile(content);
+  await handle.sync();
 }
 
 /** Removes the file durably, if it exists. */

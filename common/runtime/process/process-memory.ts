@@ -4,6 +4,7 @@
 // `v8::Isolate::MemoryPressureNotification` (v8-isolate.h), which Node.js exports for addons. The level
 // kModerate begins an incremental collection that also returns pages to the system.
 
+import { performance } from 'node:perf_hooks';
 import { promisify } from 'node:util';
 import { attempt } from '../attempt.ts';
 import { type CLibrary, loadCLibrary } from './c-library.ts';

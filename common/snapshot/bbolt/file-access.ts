@@ -3,12 +3,8 @@
 import { open } from 'node:fs/promises';
 import type { RandomAccess } from './random-access.ts';
 
-export interface OpenFile extends RandomAccess {
-  close(): Promise<void>;
-}
-
 /** Opens the file for reading. Rejects with the system's error, which names the file. */
-export async function openFileAccess(path: string): Promise<OpenFile> {
+export async function openFileAccess(path: string): Promise<RandomAccess & AsyncDisposable> {
   const handle = await open(path, 'r').catch((error: NodeJS.ErrnoException) => {
     // The message that Go prints, and so etcd's tools.
     throw error.code === 'ENOENT' ? new Error(`open ${path}: no such file or directory`, { cause: error }) : error;
@@ -29,7 +25,7 @@ export async function openFileAccess(path: string): Promise<OpenFile> {
         }
         return bytes;
       },
-      close: () => handle.close(),
+      [Symbol.asyncDispose]: () => handle.close(),
     };
   } catch (error) {
     await handle.close();

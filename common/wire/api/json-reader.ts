@@ -7,7 +7,6 @@
 // unknown enum names and text after the document are errors.
 
 import { assert } from '../../runtime/assert.ts';
-import { cached } from '../../runtime/cached.ts';
 import type { MessageField, MessageType } from '../protobuf/message-type.ts';
 import type { JsonScanner } from './json-scanner.ts';
 
@@ -26,7 +25,7 @@ const compiled = new WeakMap<MessageType<unknown>, ReadJson>();
 
 /** The reader of a message type. It starts at the beginning of the value and consumes all of it. */
 export function jsonReader(type: MessageType<unknown>): ReadJson {
-  return cached(compiled, type, compileMessage);
+  return compiled.getOrInsertComputed(type, compileMessage);
 }
 
 function compileMessage(type: MessageType<unknown>): ReadJson {

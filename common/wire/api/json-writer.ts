@@ -4,7 +4,6 @@
 // string; there is no intermediate object tree.
 
 import { assert } from '../../runtime/assert.ts';
-import { cached } from '../../runtime/cached.ts';
 import type { MessageField, MessageType } from '../protobuf/message-type.ts';
 import { jsonDepthMax } from './json-scanner.ts';
 
@@ -19,7 +18,7 @@ type WriteValue = (out: string, value: unknown, depth: number) => string;
 const compiled = new WeakMap<MessageType<unknown>, WriteJson>();
 
 export function jsonWriter(type: MessageType<unknown>): WriteJson {
-  return cached(compiled, type, compileMessage);
+  return compiled.getOrInsertComputed(type, compileMessage);
 }
 
 function compileMessage(type: MessageType<unknown>): WriteJson {

@@ -3,7 +3,6 @@
 // json-scanner.ts knows JSON itself.
 
 import { isAscii, isUtf8 } from 'node:buffer';
-import { cached } from '../../runtime/cached.ts';
 import type { Codec } from '../protobuf/codec.ts';
 import { isLong, itemsInField, type LongShape, longShapeOf, partItemsMax } from '../protobuf/long-messages.ts';
 import type { MessageType } from '../protobuf/message-type.ts';
@@ -38,7 +37,7 @@ const mappings = new WeakMap<object, JsonMapping<unknown>>();
 
 /** The mapping of a message type; created once. */
 export function jsonMapping<T>(type: MessageType<T>): JsonMapping<T> {
-  const mapping = cached(mappings, type, () => makeMapping(type as MessageType<unknown>));
+  const mapping = mappings.getOrInsertComputed(type, () => makeMapping(type as MessageType<unknown>));
   return mapping as JsonMapping<T>;
 }
 

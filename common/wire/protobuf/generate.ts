@@ -43,7 +43,7 @@ export function generated(root: string): { path: string; text: string }[] {
   ];
 }
 
-if (process.argv[1] === import.meta.filename) {
+if (import.meta.main) {
   const check = process.argv.includes('--check');
   let stale = 0;
   for (const { path, text } of generated(process.cwd())) {

@@ -6,7 +6,6 @@ import { kernelChanges } from '../../../common/host/kernel-changes.ts';
 import { netlinkChannels } from '../../../common/host/netlink.ts';
 import { canonicalAddress } from '../../../common/host/network.ts';
 import * as field from '../../../common/records/fields.ts';
-import { grouped } from '../../../common/runtime/grouped.ts';
 import { parseJson } from '../../../common/runtime/json-in.ts';
 import { type ListedTable, listSet, listTable, loadScript } from '../../nft/nft.ts';
 import { readPortSet } from '../../nft/port-sets.ts';
@@ -89,7 +88,7 @@ export async function readDeniedPackets(doors: readonly FirewallRule[], withinMs
   const ages = new Map((await portsIn('knocked')).map((each) => [each.val, ageOf(each)]));
   const detours = doors.flatMap((door) => (door.detour?.machines.length ? { ...door, id: door.detour.id } : []));
   const outside = doors.flatMap((door) => (door.via ? { ...door, id: door.via.id } : []));
-  for (const [door, same] of grouped([...doors, ...detours, ...outside], ({ id }) => id)) {
+  for (const [door, same] of Map.groupBy([...doors, ...detours, ...outside], ({ id }) => id)) {
     const ageMs = Math.min(...portsOf(same).flatMap((port) => ages.get(port) ?? []));
     for (const name of ageMs < withinMs ? notesOf(door) : []) {
       const senders = await elementsOf(name);

@@ -10,6 +10,7 @@ import { open, readdir } from 'node:fs/promises';
 import * as path from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { assert } from '../../../common/runtime/assert.ts';
+import { moduleBeside } from '../../../common/runtime/module-beside.ts';
 import type { LogDisk, LogDiskCallback, LogDiskOperation } from './log-disk.ts';
 import type { LogWorkerReply, LogWorkerRequest } from './log-worker.ts';
 
@@ -27,8 +28,7 @@ const transferBytesMin = 16 * 1024;
 
 /** Resolves once the thread is running. */
 export async function openWorkerLogDisk(options: WorkerLogDiskOptions): Promise<LogDisk> {
-  // tsc rewrites import specifiers, not URLs, so this must be the compiled name.
-  const worker = new Worker(new URL('./log-worker.js', import.meta.url), {
+  const worker = new Worker(moduleBeside(import.meta.url, 'log-worker.ts'), {
     name: 'write-ahead log',
     workerData: { path: options.path },
     // Do not inherit the parent's options: --input-type or a preloaded module would keep the thread
@@ -128,18 +128,14 @@ class WorkerLogDisk implements LogDisk {
  * they used.
  */
 async function readWhole(file: string): Promise<Buffer> {
-  const handle = await open(file);
-  try {
-    const { size } = await handle.stat();
-    const bytes = Buffer.allocUnsafeSlow(size);
-    let end = 0;
-    while (end < size) {
-      const { bytesRead } = await handle.read(bytes, end, size - end, end);
-      if (bytesRead === 0) break;
-      end += bytesRead;
-    }
-    return bytes.subarray(0, end);
-  } finally {
-    await handle.close();
+  await using handle = await open(file);
+  const { size } = await handle.stat();
+  const bytes = Buffer.allocUnsafeSlow(size);
+  let end = 0;
+  while (end < size) {
+    const { bytesRead } = await handle.read(bytes, end, size - end, end);
+    if (bytesRead === 0) break;
+    end += bytesRead;
   }
+  return bytes.subarray(0, end);
 }

@@ -109,9 +109,9 @@ onLinux('a script that cannot start for want of files or processes says nothing 
   const module = (path: string): string => JSON.stringify(new URL(`../../../${path}`, import.meta.url).href);
   const program = `
     import { openSync, closeSync } from 'node:fs';
-    import { scriptProbe } from ${module('agent/checks/script-probe.js')};
-    import { realClock } from ${module('common/runtime/real-clock.js')};
-    import { seededRandom } from ${module('common/runtime/random.js')};
+    import { scriptProbe } from ${module('agent/checks/script-probe.ts')};
+    import { realClock } from ${module('common/runtime/real-clock.ts')};
+    import { seededRandom } from ${module('common/runtime/random.ts')};
     const check = scriptProbe(['/bin/true'], { clock: realClock, random: seededRandom(1), env: {} });
     const files = [];
     try { for (;;) files.push(openSync('/dev/null')); } catch {}
@@ -184,7 +184,7 @@ onLinux('what a killed agent leaves is ended by the next one, except daemons', a
     process.execPath,
     '--input-type=module',
     '-e',
-    `import { runProgram } from '${new URL('../../../agent/checks/run-program.js', import.meta.url)}';
+    `import { runProgram } from '${new URL('../../../agent/checks/run-program.ts', import.meta.url)}';
      const script = 'sleep 600 & echo $!; setsid sleep 600 >/dev/null 2>&1 & echo $!; wait';
      const onOutput = (soFar) => setInterval(() => process.stdout.write(soFar()), 50);
      const signal = new AbortController().signal;

@@ -70,7 +70,7 @@ class Worker {
   /** It has the hosts from `first` to before `end`. */
   readonly first: number;
   readonly end: number;
-  readonly #child: ChildProcess = fork(join(import.meta.dirname, 'light-worker.js'), {
+  readonly #child: ChildProcess = fork(join(import.meta.dirname, 'light-worker.ts'), {
     serialization: 'advanced',
     execArgv,
   });

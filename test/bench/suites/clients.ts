@@ -13,7 +13,7 @@ import { type Run, type Suite, units } from '../suite.ts';
 import { Target } from '../targets.ts';
 import { runTool } from '../tool.ts';
 
-const source = join(import.meta.dirname, '..', '..', '..', '..', 'test', 'bench', 'go', 'load.go');
+const source = join(import.meta.dirname, '..', '..', '..', 'test', 'bench', 'go', 'load.go');
 const connections = 10;
 const routines = 1_000;
 const prefix = 'go/';

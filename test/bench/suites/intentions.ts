@@ -104,7 +104,7 @@ async function measureConnections({ app, data, n, run, world }: Scene): Promise<
   for (const { machine } of [app, data]) await machine.shell('echo 0 > /proc/sys/net/ipv4/tcp_max_tw_buckets');
   const servers = [app, data].map(({ address, host }) => ({ address, pid: host.process.pid }));
   const order: CostOrder = { servers, port: costPort, turns: n.turns };
-  const program = join(import.meta.dirname, '../connection-cost.js');
+  const program = join(import.meta.dirname, '../connection-cost.ts');
   const { code, stderr, stdout } = await world.machine.run([process.execPath, program, JSON.stringify(order)]);
   if (code !== 0) throw new Error(stderr);
   const turns = JSON.parse(stdout) as [plain: number, guarded: number][];

@@ -18,7 +18,7 @@ export const virtual: Suite = {
     const machine = await IsolatedMachine.create(run.cleanup);
     const program = machine.start([
       process.execPath,
-      join(import.meta.dirname, '../virtual-program.js'),
+      join(import.meta.dirname, '../virtual-program.ts'),
       String(run.quick),
     ]);
     run.cleanup.teardown(() => program.end('SIGTERM'));

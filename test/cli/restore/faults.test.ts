@@ -37,7 +37,7 @@ async function restoreWith(t: ExecutionContext, { client, file }: BackedUpCluste
   };
   const cluster = new ClusterKeys({ range: (request, call) => client.range(request, call), txn }, calls);
   const access = await openFileAccess(file);
-  t.teardown(() => access.close());
+  t.teardown(() => access[Symbol.asyncDispose]());
   const options = { prefix: '', budget: new KeyBudget(), onProgress: () => {} };
   const backup = await BackupKeys.read(access, options);
   const plan = await planRestore({ ...options, backup: backup.keys, cluster, registrations: [] });
@@ -94,7 +94,7 @@ test('a cluster with low limits gets smaller transactions, and a value that cann
 
 test('more keys than fit into memory are refused with advice, and a prefix helps', async (t) => {
   const access = await openFileAccess((await damagedCluster(t)).file);
-  t.teardown(() => access.close());
+  t.teardown(() => access[Symbol.asyncDispose]());
   const read = (prefix: string): Promise<BackupKeys> =>
     BackupKeys.read(access, { prefix, budget: new KeyBudget(50_000), onProgress: () => {} });
 

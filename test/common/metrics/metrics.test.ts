@@ -3,7 +3,6 @@ import { type Counter, exponentialBuckets, MetricsRegistry, seriesMax } from '..
 import { registerProcessMetrics } from '../../../common/metrics/process-metrics.ts';
 import { unusedSeriesMs } from '../../../common/metrics/series-ages.ts';
 import { AssertionError } from '../../../common/runtime/assert.ts';
-import { cached } from '../../../common/runtime/cached.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
@@ -194,7 +193,7 @@ test('the series that has been unused longest gives way before a name counts as 
 test('a cache keeps neither a series that has ended, nor other once there is room', async (t) => {
   const { calls, clock, existing, lines } = named();
   const cache = calls.cache<Counter>();
-  const count = (name: string) => cached(cache, name, () => calls.with(name)).increment();
+  const count = (name: string) => cache.getOrInsertComputed(name, () => calls.with(name)).increment();
   for (let name = 0; name <= 10; name++) existing.add(`n${name}`);
   for (const name of existing) count(name);
   t.is(lines().at(-1), 'calls{n="other"} 1');

@@ -3,7 +3,7 @@ import test from 'ava';
 import { TransientListeners, TransientMap } from '../../../common/runtime/transient-map.ts';
 import fc from '../../harness/fast-check.ts';
 
-const mapUrl = new URL('../../../common/runtime/transient-map.js', import.meta.url).href;
+const mapUrl = new URL('../../../common/runtime/transient-map.ts', import.meta.url).href;
 
 /**
  * A few keys with many collisions (3, 24 and 37 share a slot), and some that differ only in the

@@ -9,7 +9,7 @@ import type { ExecutionContext } from 'ava';
 import { nextEvent } from '../../harness/next-event.ts';
 import { missingTools } from '../../harness/tools.ts';
 
-const hostProgram = join(import.meta.dirname, 'host-program.js');
+const hostProgram = join(import.meta.dirname, 'host-program.ts');
 
 /** Why there can be no such host with these programs, or undefined. */
 export function hostProblem(...programs: readonly string[]): string | undefined {

@@ -21,7 +21,7 @@ export const buildTools: Readonly<Record<XdsProgram, readonly string[]>> = {
 
 const envoyVersion = '1.40.2';
 const clients = 'test/proxy/xds/clients';
-const root = join(import.meta.dirname, '../../../..');
+const root = join(import.meta.dirname, '../../..');
 /** The cache renames its directories, so only `python` works in such a venv, and not the scripts beside it. */
 const pipInstall = 'python3 -m venv venv; venv/bin/python -m pip install --quiet --only-binary :all:';
 
@@ -47,7 +47,7 @@ const builds: Readonly<Record<XdsProgram, () => Promise<string[]>>> = {
     return ['java', ...options, '-cp', `${directory}/classes:${directory}/lib/*`, 'Client'];
   },
   async node() {
-    return [process.execPath, join(import.meta.dirname, 'clients/node/client.js')];
+    return [process.execPath, join(import.meta.dirname, 'clients/node/client.ts')];
   },
   async python() {
     const directory = await built('python', ['requirements.txt'], `${pipInstall} -r "$source/requirements.txt"`);

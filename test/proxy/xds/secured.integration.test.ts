@@ -23,7 +23,7 @@ test('an enforced intention holds between machines whose programs call directly,
     world.join('app', { flags: [xds, '--callers=billing'] }),
     world.join('other', { flags: [xds] }),
   ]);
-  const serve = `import(${JSON.stringify(join(import.meta.dirname, 'echo-instance.js'))})
+  const serve = `import(${JSON.stringify(join(import.meta.dirname, 'echo-instance.ts'))})
     .then((it) => it.startEchoInstance({ teardown() {} }, 'db-1', { host: '0.0.0.0', port: 5432 }))
     .then(() => console.log('ready'))`;
   await data.machine.start([process.execPath, '-e', serve]).waitFor('ready');

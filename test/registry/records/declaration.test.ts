@@ -189,7 +189,7 @@ test('no value makes a reader throw, and a kind that is empty when unreadable al
 });
 
 test('every declaration is among the kinds, and no two have the same key', (t) => {
-  const directory = join(import.meta.dirname, '../../../../registry/records');
+  const directory = join(import.meta.dirname, '../../../registry/records');
   const texts = readdirSync(directory, { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.ts'))
     .map((name) => readFileSync(join(directory, name), 'utf8'));

@@ -1,5 +1,5 @@
 // Measures the peer transport between two members in one process, over loopback: `node
-// dist/test/server/peer/peer-bench.js`. Both ends share one thread, so two real members are faster.
+// test/server/peer/peer-bench.ts`. Both ends share one thread, so two real members are faster.
 
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { Film } from './film.ts';
 
 /** Films are read from the source directory, so that they can be recorded again. */
-export const filmFolder = join(import.meta.dirname, '..', '..', '..', '..', 'test', 'server', 'raft', 'films');
+export const filmFolder = join(import.meta.dirname, '..', '..', '..', 'test', 'server', 'raft', 'films');
 
 interface Scene {
   readonly comments: readonly string[];

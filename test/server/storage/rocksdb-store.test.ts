@@ -13,7 +13,7 @@ import { explainLoadFailure, explainOpenFailure } from '../../../server/storage/
 import { openRocksdbStore } from '../../../server/storage/rocksdb-store.ts';
 import { nextEvent } from '../../harness/next-event.ts';
 
-const writerProgram = fileURLToPath(new URL('./store-writer.js', import.meta.url));
+const writerProgram = fileURLToPath(new URL('./store-writer.ts', import.meta.url));
 
 async function newDirectory(t: ExecutionContext): Promise<string> {
   const directory = await mkdtemp(path.join(tmpdir(), 'rollcall-rocksdb-'));

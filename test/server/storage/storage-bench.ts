@@ -1,6 +1,6 @@
 // Prints the performance of both stores on this machine's disk; the figures in the documentation
 // come from here.
-//   node dist/test/server/storage/storage-bench.js [directory]
+//   node test/server/storage/storage-bench.ts [directory]
 
 import { closeSync, fdatasyncSync, openSync, writeSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';

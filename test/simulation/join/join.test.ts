@@ -6,13 +6,13 @@ import { findPlanted } from '../../harness/planted-seeds.ts';
 import { execute } from '../../harness/rollcall.ts';
 import { oldFaults } from './old-faults.ts';
 
-const compiled = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
+const pathOf = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
 function simulate(seed: number, count: number, fault?: string) {
   const args = [
     '--import',
-    compiled('./old-faults.js'),
-    compiled('../simulate.js'),
+    pathOf('./old-faults.ts'),
+    pathOf('../simulate.ts'),
     '--join',
     `--seed=${seed}`,
     `--count=${count}`,

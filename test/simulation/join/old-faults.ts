@@ -1,7 +1,7 @@
-// Faults that joining has had, as changes of the compiled product. As a hook of the module loader, this file puts
+// Faults that joining has had, as changes of the product. As a hook of the module loader, this file puts
 // back the one that OLD_FAULT names:
 //
-//     OLD_FAULT=removal-by-name node --import ./dist/test/simulation/join/old-faults.js dist/test/simulation/simulate.js --join
+//     OLD_FAULT=removal-by-name node --import ./test/simulation/join/old-faults.ts test/simulation/simulate.ts --join
 
 import { register } from 'node:module';
 import { isMainThread } from 'node:worker_threads';

@@ -1,7 +1,7 @@
-// Leaks that the product has had, as changes of the compiled product. As a hook of the module loader, this file puts
+// Leaks that the product has had, as changes of the product. As a hook of the module loader, this file puts
 // back those that OLD_LEAKS names:
 //
-//     OLD_LEAKS=notes,series node --import ./dist/test/simulation/year/old-leaks.js dist/test/simulation/simulate.js --year
+//     OLD_LEAKS=notes,series node --import ./test/simulation/year/old-leaks.ts test/simulation/simulate.ts --year
 
 import { register } from 'node:module';
 import { isMainThread } from 'node:worker_threads';

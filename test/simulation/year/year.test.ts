@@ -6,10 +6,10 @@ import { execute } from '../../harness/rollcall.ts';
 import { oldLeaks } from './old-leaks.ts';
 
 const timeoutMs = 300_000;
-const compiled = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
+const pathOf = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
 function simulate(leaks: readonly string[]) {
-  const args = ['--import', compiled('./old-leaks.js'), compiled('../simulate.js'), '--year'];
+  const args = ['--import', pathOf('./old-leaks.ts'), pathOf('../simulate.ts'), '--year'];
   return execute(process.execPath, args, { env: leaks.length === 0 ? {} : { OLD_LEAKS: leaks.join() }, timeoutMs });
 }
 

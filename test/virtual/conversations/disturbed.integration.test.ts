@@ -48,7 +48,7 @@ async function startWorld(t: Scope): Promise<{ host: Unit; link: Link }> {
 
 async function startBatch({ far, near }: Link, seeds: readonly number[]): Promise<Running> {
   const batch: Batch = { seeds, far: { host: `${network}.2`, prefix: far.prefix } };
-  const running = near.start([process.execPath, join(import.meta.dirname, 'run-batch.js'), JSON.stringify(batch)]);
+  const running = near.start([process.execPath, join(import.meta.dirname, 'run-batch.ts'), JSON.stringify(batch)]);
   await running.waitFor('playing');
   return running;
 }

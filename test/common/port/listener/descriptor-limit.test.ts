@@ -11,7 +11,7 @@ import { SimulatedClock } from '../../../harness/simulated-clock.ts';
 import { holderFor } from '../../../limits/agent-limits.ts';
 
 test('a port is full while the process still has file descriptors', async (t) => {
-  const module = join(import.meta.dirname, '..', '..', '..', '..', 'common', 'port', 'listener', 'descriptor-limit.js');
+  const module = join(import.meta.dirname, '..', '..', '..', '..', 'common', 'port', 'listener', 'descriptor-limit.ts');
   const print = `import(${JSON.stringify(module)}).then((it) => console.log(it.withinDescriptors(10000)))`;
   const { stdout } = await execute('sh', ['-c', `ulimit -n 256; exec "$0" -e '${print}'`, process.execPath]);
   // Without /proc, the limit is unknown.

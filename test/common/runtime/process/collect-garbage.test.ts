@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import test from 'ava';
 
-const moduleUrl = new URL('../../../../common/runtime/process/collect-garbage.js', import.meta.url).href;
+const moduleUrl = new URL('../../../../common/runtime/process/collect-garbage.ts', import.meta.url).href;
 
 test('unreachable objects are freed, and the young generation shrinks', (t) => {
   const code = `

@@ -1,6 +1,6 @@
 // Calls per second of the engine alone: a fixed unary response, loaded by h2load, then by our own
 // client.
-// `node dist/test/common/wire/grpc/measure-canned.js [calls]`; needs h2load (Debian:
+// `node test/common/wire/grpc/measure-canned.ts [calls]`; needs h2load (Debian:
 // nghttp2-client).
 
 import net from 'node:net';

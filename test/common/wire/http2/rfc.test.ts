@@ -41,7 +41,7 @@ import { rfc9113Cases } from './rfc9113-cases.ts';
 
 function testExists(name: string): boolean {
   const colon = name.indexOf(': ');
-  const source = readFileSync(join(import.meta.dirname, `${name.slice(0, colon)}.test.js`), 'utf8');
+  const source = readFileSync(join(import.meta.dirname, `${name.slice(0, colon)}.test.ts`), 'utf8');
   return source.includes(`test('${name.slice(colon + 2)}'`);
 }
 

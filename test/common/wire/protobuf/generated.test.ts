@@ -5,7 +5,7 @@ import { jsonName, propertyName, typeName } from '../../../../common/wire/protob
 import { generated } from '../../../../common/wire/protobuf/generate.ts';
 import { parseProto } from '../../../../common/wire/protobuf/proto-parser.ts';
 
-const root = join(import.meta.dirname, '..', '..', '..', '..', '..');
+const root = join(import.meta.dirname, '..', '..', '..', '..');
 
 test('the generated files match their .proto files: run "npm run generate"', (t) => {
   for (const { path, text } of generated(root))

@@ -79,7 +79,7 @@ if base.startswith('http:'): print(session.post(base + '/refuse', data=bytes(300
 testUnless(goIsInstalled() ? undefined : 'not installed: golang-go')("Go's net/http", async (t) => {
   t.timeout(buildTimeoutMs);
   const program = join(temporaryDirectory(t), 'client');
-  const build = goBuild(join(import.meta.dirname.replace(/dist\/(?=test\/)/, ''), 'client.go'), program);
+  const build = goBuild(join(import.meta.dirname, 'client.go'), program);
   t.is((await execute(build.command, build.args, { env: build.env, timeoutMs: buildTimeoutMs })).stderr, '');
   t.is((await execute(program, [`http://${web}`], await start(t))).stdout, expected);
 });

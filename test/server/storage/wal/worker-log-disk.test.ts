@@ -15,7 +15,7 @@ import type { WriteAheadLog } from '../../../../server/storage/wal/write-ahead-l
 import { nextEvent } from '../../../harness/next-event.ts';
 import { withTools } from '../../../harness/tools.ts';
 
-const writerProgram = fileURLToPath(new URL('./log-writer.js', import.meta.url));
+const writerProgram = fileURLToPath(new URL('./log-writer.ts', import.meta.url));
 const metadata = Buffer.from('member');
 
 async function newDirectory(t: ExecutionContext): Promise<string> {
@@ -171,8 +171,8 @@ test('if the thread dies, waiting and later appends fail', async (t) => {
 test('closing ends the thread: the process can exit', async (t) => {
   const directory = await newDirectory(t);
   const program = `
-    import { createLog } from ${JSON.stringify(new URL('../../../../server/storage/wal/open-log.js', import.meta.url).href)};
-    import { openWorkerLogDisk } from ${JSON.stringify(new URL('../../../../server/storage/wal/worker-log-disk.js', import.meta.url).href)};
+    import { createLog } from ${JSON.stringify(new URL('../../../../server/storage/wal/open-log.ts', import.meta.url).href)};
+    import { openWorkerLogDisk } from ${JSON.stringify(new URL('../../../../server/storage/wal/worker-log-disk.ts', import.meta.url).href)};
     const disk = await openWorkerLogDisk({ path: ${JSON.stringify(directory)} });
     const { log } = await createLog({ disk, metadata: Buffer.from('x') });
     log.append({ hardState: { term: 1, vote: 1n, commit: 0 } }, (error) => console.log('appended', error));

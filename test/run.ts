@@ -1,9 +1,9 @@
 // Chooses the test files of a run, prints the ten slowest, and ends with the line `N passed, N failed`.
 //
-//     run.mjs                    the quick suite, with short loops and without other products
-//     run.mjs --full[=SUITE,…]   the suites of test/files.tsv but `machines`, or these, with nothing left out
-//     run.mjs FILE… [OPTION…]    these files, as source or compiled, with ava's options (--match)
-//     run.mjs --record …         the same, and writes the durations and new files into the table
+//     run.ts                    the quick suite, with short loops and without other products
+//     run.ts --full[=SUITE,…]   the suites of test/files.tsv but `machines`, or these, with nothing left out
+//     run.ts FILE… [OPTION…]    these files, with ava's options (--match)
+//     run.ts --record …         the same, and writes the durations and new files into the table
 //
 // CI sets these variables:
 //
@@ -16,10 +16,10 @@
 
 import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
-import { type Job, jobOf, jobsOf } from './groups.ts';
-import { newRow, withDurations } from './record.ts';
-import { conclude, openRows, runJobs, settings, tests, type Verdict } from './run-jobs.ts';
-import { checkRows, longestFirst, type Row, readTable, rowsOf, suites, testFiles, writeTable } from './table.ts';
+import { type Job, jobOf, jobsOf } from './runner/groups.ts';
+import { newRow, withDurations } from './runner/record.ts';
+import { conclude, openRows, runJobs, settings, type Verdict } from './runner/run-jobs.ts';
+import { checkRows, longestFirst, type Row, readTable, rowsOf, suites, testFiles, writeTable } from './runner/table.ts';
 
 // When `| head` has seen enough, the tests go on: they end the processes that they have started.
 process.stdout.on('error', () => {});
@@ -29,16 +29,16 @@ const args = process.argv.slice(records ? 3 : 2);
 const full = /^--full(?:=(.+))?$/.exec(args[0] ?? '');
 const isQuick = args.length === 0;
 
-/** The name in the table of a test file, which may be given as source or compiled. */
+/** The name in the table of a test file. */
 function fileOf(argument: string): string | undefined {
-  const [, name] = /^(?:test|dist[^/]*\/test)\/(.+)\.test\.[jt]s$/.exec(relative('.', argument)) ?? [];
+  const [, name] = /^test\/(.+)\.test\.ts$/.exec(relative('.', argument)) ?? [];
   return name !== undefined && existsSync(`test/${name}.test.ts`) ? name : undefined;
 }
 
 function suiteJobs(table: readonly Row[]): Job[] {
   checkRows(table, testFiles());
   const names = isQuick ? ['quick'] : (full![1]?.split(',') ?? suites.filter((name) => name !== 'machines'));
-  return jobsOf(tests, openRows(rowsOf(table, names)));
+  return jobsOf(openRows(rowsOf(table, names)));
 }
 
 function printSlowest({ files }: Verdict): void {
@@ -53,14 +53,12 @@ async function run(): Promise<Verdict> {
   const isSuite = isQuick || full !== null;
   const files = isSuite ? [] : [...new Set(args.flatMap((argument) => fileOf(argument) ?? []))];
   const avaArgs = isSuite ? args.slice(1) : args.filter((argument) => fileOf(argument) === undefined);
-  const missing = avaArgs.find((argument) => /^[^-*]\S*\.test\.[jt]s$/.test(argument) && !existsSync(argument));
+  const missing = avaArgs.find((argument) => /^[^-*]\S*\.test\.ts$/.test(argument) && !existsSync(argument));
   if (missing !== undefined && !missing.includes('*')) throw new Error(`there is no file ${missing}`);
   if (records && avaArgs.length > 0) throw new Error(`--record takes only test files, not ${avaArgs[0]}`);
   const table = isSuite || files.length > 0 ? readTable() : [];
-  const named = files.map((file) => table.find((row) => row.file === file) ?? newRow(tests, file));
-  const jobs = longestFirst(
-    isSuite ? suiteJobs(table) : named.map((row) => jobOf(`${tests}/${row.file}.test.js`, [row])),
-  );
+  const named = files.map((file) => table.find((row) => row.file === file) ?? newRow(file));
+  const jobs = longestFirst(isSuite ? suiteJobs(table) : named.map((row) => jobOf(`test/${row.file}.test.ts`, [row])));
   if (isSuite && jobs.length === 0 && (settings.stage || settings.shard)) {
     return { passed: 0, skips: [], failures: [], notes: [], files: new Map() };
   }
