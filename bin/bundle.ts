@@ -134,7 +134,7 @@ const pageNotice =
 
 /** The dashboard's page. dashboard/page-files.ts knows its files. */
 async function bundlePage(): Promise<void> {
-  const sources = join(root, 'ui');
+  const sources = join(root, 'dashboard/page');
   await build({
     entryPoints: ['main.tsx', 'style/page.css'].map((path) => ({ in: join(sources, path), out: 'page' })),
     outdir: join(program, page),

@@ -10,12 +10,12 @@ import { LimitList } from '../common/runtime/limits/limit-list.ts';
 import type { RoleEnvironment, RunningRole } from '../common/runtime/role.ts';
 import { TaskList } from '../common/runtime/tasks/task-list.ts';
 import { versionText } from '../common/version-text.ts';
+import type { HostValues } from '../host/options.ts';
 import { defaultDomain } from '../registry/records/names/dns-label.ts';
 import { commandName } from './command-name.ts';
 import { devGuide } from './dev-guide.ts';
 import { type DevPorts, startOnPorts } from './dev-ports.ts';
 import { devHelp } from './help.ts';
-import type { HostValues } from './host-options.ts';
 import { loadRole } from './roles.ts';
 import { loggerFor, type RunContext } from './run-role.ts';
 import { supervise } from './supervise.ts';
@@ -146,7 +146,7 @@ async function startAll(
   const load = (table: OptionTable, flags: readonly string[]) =>
     loadOptions(table, { argv: flags, env: {}, prefixes: [] }).values;
   try {
-    const [serverModule, hostModule] = [await loadRole('server'), await import('./host.ts')];
+    const [serverModule, hostModule] = [await loadRole('server'), await import('../host/host.ts')];
     const server = await serverModule.start(load(serverModule.options, argv.server), {
       ...environment,
       tasks: new TaskList(),

@@ -12,7 +12,7 @@ import { codeOf, messageOf } from '../common/runtime/error-text.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { responderOf } from '../dns/forwarding.ts';
 import { type DnsValues, readSettings } from '../dns/options.ts';
-import { type HostValues, valuesOf, withHostFlags } from './host-options.ts';
+import { type HostValues, valuesOf, withHostFlags } from '../host/options.ts';
 import { complain } from './process-shell.ts';
 import { loadRoleSettings } from './role-settings.ts';
 import { loadRole } from './roles.ts';

@@ -60,7 +60,7 @@ export const roles: Readonly<Record<ServingName, RoleInfo>> = {
 /** Written out, because bundle.ts only follows imports that it can read. */
 const modules: Readonly<Record<ServingName, () => Promise<unknown>>> = {
   server: () => import('../server/main.ts'),
-  host: () => import('./host.ts'),
+  host: () => import('../host/host.ts'),
   agent: () => import('../agent/main.ts'),
   dns: () => import('../dns/main.ts'),
   proxy: () => import('../proxy/main.ts'),

@@ -21,7 +21,7 @@ import { type RoleEnvironment, type RunningRole, type StopSignal, UsageError } f
 import { TaskList } from '../common/runtime/tasks/task-list.ts';
 import { versionText } from '../common/version-text.ts';
 import { createLogger } from '../common/winston-log.ts';
-import { defaultDataDir } from './default-data-dir.ts';
+import { defaultDataDir } from '../host/default-data-dir.ts';
 import { roleHelp } from './help.ts';
 import type { ProcessShell } from './process-shell.ts';
 import { loadRoleSettings } from './role-settings.ts';

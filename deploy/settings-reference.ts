@@ -1,11 +1,11 @@
 // Makes the tables of docs/reference/settings.md, in which each setting has one row. Options of several roles are one
 // setting if they have the same flag and the same help. The roles that have a setting decide its table.
 
-import { type PartName, withHostFlags } from '../bin/host-options.ts';
 import { loadRole, roleNames, roles, roleTable, type ServingName, syncNames } from '../bin/roles.ts';
 import { environmentNames } from '../common/config/load-options.ts';
 import type { Option } from '../common/config/option.ts';
 import { defaultTextOf, placeholderOf } from '../common/config/option-text.ts';
+import { type PartName, withHostFlags } from '../host/options.ts';
 
 /** A setting as one role has it. */
 interface Use {

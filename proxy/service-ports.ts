@@ -8,7 +8,7 @@ import { listenFailure } from '../common/port/listener/listen-failure.ts';
 import { type ClientPort, urlOf } from '../common/port/serve/client-port.ts';
 import type { ExposedPort } from '../common/port/serve/exposure.ts';
 import { StartError, UsageError } from '../common/runtime/role.ts';
-import type { SharedParts } from '../edge/shared-parts.ts';
+import type { SharedParts } from '../network/host-parts.ts';
 import { relayMachine } from '../network/intentions/guard/guard-files.ts';
 import { RelayGate } from '../network/intentions/relay-gate.ts';
 import { AccessLog } from './access-log.ts';

@@ -14,7 +14,7 @@ import { isQuick, missingTools, testUnless } from './harness/tools.ts';
 
 const root = join(import.meta.dirname, '..');
 /** They run only on our own files, or in a browser. */
-const others = new Set(['deploy', 'docs', 'node_modules', 'test', 'ui']);
+const others = new Set(['deploy', 'docs', 'node_modules', 'test']);
 
 function sources(): string[] {
   const folders = readdirSync(root, { withFileTypes: true }).filter(
@@ -22,7 +22,7 @@ function sources(): string[] {
   );
   return folders.flatMap(({ name }) =>
     readdirSync(join(root, name), { recursive: true, encoding: 'utf8' })
-      .filter((path) => path.endsWith('.ts') && !path.endsWith('.d.ts'))
+      .filter((path) => path.endsWith('.ts') && !path.endsWith('.d.ts') && !path.startsWith('page/'))
       .map((path) => join(name, path)),
   );
 }

@@ -12,7 +12,7 @@ const folders = [
   'registry',
   'access',
   'network',
-  'edge',
+  'host',
   'dashboard',
   'server',
   'agent',
@@ -20,7 +20,6 @@ const folders = [
   'dns',
   'sync',
   'cli',
-  'ui',
   'bin',
   'deploy',
   'test',
@@ -63,7 +62,7 @@ const all = sources();
  * that lies beside them. Directories that are joined by `|` do not know each other.
  */
 const order: Readonly<Record<string, string>> = {
-  '.': 'common registry access network edge dashboard server|agent|dns|proxy|sync|cli|ui bin deploy',
+  '.': 'common registry access network dashboard server|agent|dns|proxy|sync|cli host bin deploy',
   common: 'runtime host job files config x509 tls metrics http wire snapshot client records port consul|kubernetes',
   'common/wire': 'protobuf api http2 grpc',
   'common/port': 'listener routes operations gateway v2-api serve',
@@ -71,7 +70,7 @@ const order: Readonly<Record<string, string>> = {
   'common/client': 'endpoints auth calls|watch',
   'registry/records':
     'names instances nodes|keeper|access layouts drains|reports|routing|sync intentions|leases journal kv',
-  dashboard: 'keys|usage',
+  dashboard: 'keys|usage page',
   registry:
     'records sites kv presence sweep keeper journal catalog publish|resolve|follow usage direct queries overview',
   access: 'trust acl login sign-on etcd-roles identity join',
@@ -83,7 +82,7 @@ const order: Readonly<Record<string, string>> = {
   proxy: 'sockets balance attempts tunnel routes reports http|front virtual|handover xds',
   sync: 'consul|kubernetes',
   cli: 'format terminal settings printers etcd reads sites coredns concurrency completion check virtual resolver join service rules drain|explain|node intentions apply consul acl access restore doctor certificates verbs kv status debug',
-  ui: 'model browser views',
+  'dashboard/page': 'model browser views',
   server:
     'storage raft commands peer mvcc lease watch cluster bootstrap snapshot-file auth apply replica concurrency service audit node options dashboard proxy-mode metrics join',
 };
@@ -157,7 +156,7 @@ test('interfaces ask the resolver, and cannot import what feeds it or ranks for 
     ),
     [],
   );
-  const interfaces = outside.filter(({ path }) => !/^(network|edge)\//.test(path));
+  const interfaces = outside.filter(({ path }) => !/^(network|host)\//.test(path));
   const ranking = interfaces.filter(({ code }) => /\b(rankTiers|gradeOf|registry\.(home|datacenters))\b/.test(code));
   t.deepEqual(
     ranking.map(({ path }) => path),
@@ -185,7 +184,7 @@ test('one function makes HTTP requests', (t) => {
   const client = /import \{[^}]*\b(request|get)\b[^}]*\} from 'node:https?'/;
   const makers = product.filter(({ code, text }) => client.test(text) || /await fetch\(/.test(code));
   t.deepEqual(
-    makers.map(({ path }) => path).filter((path) => !/^(ui\/|deploy\/)/.test(path)),
+    makers.map(({ path }) => path).filter((path) => !/^(dashboard\/page\/|deploy\/)/.test(path)),
     ['common/http/send-request.ts'],
   );
 });
@@ -336,12 +335,12 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['dns/threads/answering-thread.ts', 'a thread'],
   ['dns/threads/answering-threads.ts', 'threads'],
   ['dns/listen/udp-listener.ts', 'a listening socket'],
-  ['ui/browser/follow.ts', "the browser's clock and timers"],
-  ['ui/browser/follow-drain.ts', "the browser's timers"],
-  ['ui/browser/key-lists.ts', "the browser's timers"],
-  ['ui/browser/polled.ts', "the browser's timers"],
-  ['ui/browser/sorting.ts', "the browser's timers"],
-  ['ui/browser/user-first.ts', "the browser's clock and timers"],
+  ['dashboard/page/browser/follow.ts', "the browser's clock and timers"],
+  ['dashboard/page/browser/follow-drain.ts', "the browser's timers"],
+  ['dashboard/page/browser/key-lists.ts', "the browser's timers"],
+  ['dashboard/page/browser/polled.ts', "the browser's timers"],
+  ['dashboard/page/browser/sorting.ts', "the browser's timers"],
+  ['dashboard/page/browser/user-first.ts', "the browser's clock and timers"],
 ]);
 const compositionRoots = /^(bin\/|deploy\/|(server|agent|proxy|dns|cli)\/main\.ts$|sync\/start-sync\.ts$|test\/)/;
 
@@ -436,7 +435,7 @@ const networkRoots = [
   'agent/docker/docker-options.ts',
   'agent/run.ts',
   'agent/run-target.ts',
-  'edge/start-roles.ts',
+  'host/start-parts.ts',
   'server/first-start.ts',
   'server/join/enter-cluster.ts',
   'server/join/joined-node.ts',
@@ -549,7 +548,7 @@ test('an exported type has one meaning within its top-level directory', (t) => {
 
 test('parsed JSON is not cast to a type', (t) => {
   // Build tools read the project's own files, and the page reads what the same build sends it.
-  const checked = product.filter(({ path }) => !/^(deploy|ui)\//.test(path) && path !== 'bin/entry.ts');
+  const checked = product.filter(({ path }) => !/^(deploy|dashboard\/page)\//.test(path) && path !== 'bin/entry.ts');
   const cast = /\b(JSON\.parse|jsonIn|objectIn)\(.*\) as [^u]|: (?!unknown)[A-Z[][^=]* = JSON\.parse\(/;
   const lines = checked.flatMap(({ path, code }) => code.split('\n').map((line) => `${path}: ${line.trim()}`));
   t.deepEqual(

@@ -10,7 +10,7 @@ import test from 'ava';
 
 const sources = join(import.meta.dirname, '..', 'test');
 /** The helper itself, these examples, and a program that waits for its user. */
-const exempt = ['harness/next-event.ts', 'waits.test.ts', 'ui/run-screenshots.ts'];
+const exempt = ['harness/next-event.ts', 'waits.test.ts', 'dashboard/page/run-screenshots.ts'];
 const files = readdirSync(sources, { recursive: true, encoding: 'utf8' }).filter(
   (file) => file.endsWith('.ts') && !file.endsWith('.d.ts') && !exempt.includes(file),
 );

@@ -4,13 +4,13 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { options as agentOptions } from '../../agent/options.ts';
-import { options as hostOptions } from '../../bin/host-options.ts';
 import { roles } from '../../bin/roles.ts';
 import { globalOptions } from '../../cli/settings/global-options.ts';
 import { hostSettingsPath } from '../../cli/settings/host-settings.ts';
 import { commonOptions } from '../../common/config/common-options.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
 import { options as dnsOptions } from '../../dns/options.ts';
+import { options as hostOptions } from '../../host/options.ts';
 import { options as proxyOptions } from '../../proxy/options.ts';
 import { options as serverOptions } from '../../server/options/server-options.ts';
 import { isEnabled, namesIn, optionTexts, readUnit, statusOf, textOf, type UnitSettings } from './unit-settings.ts';

@@ -10,7 +10,7 @@ import { realClock as clock } from '../../common/runtime/real-clock.ts';
 import { systemRandom as random } from '../../common/runtime/system-random.ts';
 import { TaskList } from '../../common/runtime/tasks/task-list.ts';
 import { readClientTls } from '../../common/tls/client-tls.ts';
-import { MemberAnnouncements } from '../../edge/member-announcements.ts';
+import { MemberAnnouncements } from '../../host/member-announcements.ts';
 import { createKeeper } from '../../registry/create-keeper.ts';
 import { HealthCounter } from '../../registry/health-counter.ts';
 import { failsCheck } from '../../registry/keeper/repeat-check.ts';

@@ -3,10 +3,10 @@
 
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { adapt, options as hostOptions, start as startHost } from '../../bin/host.ts';
 import { loadOptions } from '../../common/config/load-options.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
+import { adapt, options as hostOptions, start as startHost } from '../../host/host.ts';
 import { runToEnd } from '../cli/verb-run.ts';
 import { Etcd } from '../harness/etcd.ts';
 import { eventually } from '../harness/eventually.ts';

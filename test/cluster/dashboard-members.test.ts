@@ -4,7 +4,7 @@
 import test from 'ava';
 import type { ClusterFacts } from '../../common/client/member-facts.ts';
 import type { Update } from '../../dashboard/messages.ts';
-import { readEvents } from '../../ui/browser/event-stream.ts';
+import { readEvents } from '../../dashboard/page/browser/event-stream.ts';
 import { TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';
 

@@ -8,13 +8,13 @@ import { seededRandom } from '../../common/runtime/random.ts';
 import { Event, KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { Dashboard, type RegistryView } from '../../dashboard/dashboard.ts';
 import { pulseMs, type Update } from '../../dashboard/messages.ts';
+import { emptyOverview, withUpdate } from '../../dashboard/page/model/overview.ts';
 import { pagesMax, updatePauseMaxMs, updatePauseMs } from '../../dashboard/page-streams.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';
 import type { Freshness } from '../../registry/catalog/source.ts';
 import { journalEntry } from '../../registry/records/journal/journal-entry.ts';
 import { rollcallLayout } from '../../registry/records/layouts/key-layout.ts';
 import { readerRecordsOf } from '../../registry/records/reports/reader-record.ts';
-import { emptyOverview, withUpdate } from '../../ui/model/overview.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 

@@ -1,8 +1,8 @@
 // Earlier values through a real host: Consul's API on a core node and on etcd, restores, and the page.
 
 import test, { type ExecutionContext } from 'ava';
+import { keyId, keyName } from '../../dashboard/page/model/key-ids.ts';
 import type { DeletedKeys, ShownKey } from '../../registry/kv/key-messages.ts';
-import { keyId, keyName } from '../../ui/model/key-ids.ts';
 import { BackedUpCluster } from '../cli/restore/backed-up-cluster.ts';
 import { runToEnd } from '../cli/verb-run.ts';
 import { axeViolations, closeBrowser, openPage } from '../harness/browser.ts';

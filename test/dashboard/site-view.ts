@@ -9,7 +9,7 @@ import { reporterOf } from '../../registry/records/reports/usage-keys.ts';
 import { usageRecords } from '../../registry/records/reports/usage-record.ts';
 import type { ClusterUsage } from '../../registry/usage/cluster-usage.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
-import { type Site, siteKeys } from '../ui/used-site.ts';
+import { type Site, siteKeys } from './page/used-site.ts';
 
 const nowMs = 1_800_000_000_000;
 

@@ -27,7 +27,7 @@ import {
   type TxnRequest,
 } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { MemberAnnouncements } from '../../edge/member-announcements.ts';
+import { MemberAnnouncements } from '../../host/member-announcements.ts';
 import { registryDefaults } from '../../registry/catalog/registry-options.ts';
 import { HostRegistry } from '../../registry/host-registry.ts';
 import { Registrar } from '../../registry/publish/registrar.ts';

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { plainValue } from '../../../common/files/document-tree.ts';
 import { readYaml } from '../../../common/files/yaml-documents.ts';
-import { syntaxProblem } from '../../../ui/model/value-check.ts';
+import { syntaxProblem } from '../../../dashboard/page/model/value-check.ts';
 
 const read = (value: string): unknown => Object(plainValue(readYaml(`x-a: &a {port: 80}\nv: ${value}\n`)[0]!.tree)).v;
 

@@ -5,8 +5,8 @@ import { TxnRequest } from '../../../common/wire/api/generated/messages.ts';
 import { put } from '../../../common/wire/api/txn.ts';
 import type { Part } from '../../../dashboard/keys/folder-messages.ts';
 import { readFolder, readNamed, searchedMax, searchKeys } from '../../../dashboard/keys/folder-reader.ts';
+import { keyName } from '../../../dashboard/page/model/key-ids.ts';
 import { kvRecords } from '../../../registry/records/kv/kv-records.ts';
-import { keyName } from '../../../ui/model/key-ids.ts';
 import { TestNode, testCall } from '../../harness/test-node.ts';
 
 const isOpen = (key: Buffer): boolean => !key.includes('hidden');

@@ -6,7 +6,7 @@ import { lookIdleMs, TrafficLooks } from '../../../dashboard/usage/traffic-looks
 import { subscribedServicesMax, subscriptionRecords } from '../../../registry/records/reports/proxy-reports.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
-import { shop, trafficKeys } from '../../ui/used-site.ts';
+import { shop, trafficKeys } from '../page/used-site.ts';
 
 function start() {
   const clock = new SimulatedClock();

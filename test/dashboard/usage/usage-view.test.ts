@@ -1,10 +1,10 @@
 // What the map and the list of callers claim, and how large they get.
 
 import test from 'ava';
+import { nodeText } from '../../../dashboard/page/model/usage-text.ts';
 import { drawnEdgesMax, drawnNodesMax } from '../../../dashboard/usage/map-drawing.ts';
 import type { Listed, Relation, ServiceMap } from '../../../dashboard/usage/usage-messages.ts';
-import { nodeText } from '../../../ui/model/usage-text.ts';
-import { calledBy, dns, largeSite, shop } from '../../ui/used-site.ts';
+import { calledBy, dns, largeSite, shop } from '../page/used-site.ts';
 import { viewOf } from '../site-view.ts';
 
 function edgesOf({ drawing }: ServiceMap): string[] {

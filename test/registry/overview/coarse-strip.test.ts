@@ -1,7 +1,7 @@
 import test from 'ava';
+import { stripParts, stripText, stripWidth } from '../../../dashboard/page/model/strip.ts';
 import { coarseStrip, partMs } from '../../../registry/overview/health.ts';
 import type { ConditionChange } from '../../../registry/overview/rows.ts';
-import { stripParts, stripText, stripWidth } from '../../../ui/model/strip.ts';
 
 const hourMs = 3_600_000;
 /** A whole number of parts. */

@@ -1,4 +1,4 @@
-// Puts together the process of a host with its HTTP API, as edge/start-roles.ts and agent/main.ts
+// Puts together the process of a host with its HTTP API, as host/start-parts.ts and agent/main.ts
 // do with real sockets and files. No other file of this directory knows the product's constructors.
 
 import { HostAcls } from '../../../../access/acl/host-acls.ts';

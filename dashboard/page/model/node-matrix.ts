@@ -1,0 +1,134 @@
+// What runs on which node, from the rows of the services.
+
+import { conditionRank } from '../../../registry/overview/condition.ts';
+import { letterOf } from '../../../registry/overview/instance-state.ts';
+import { errorsLetter, type Mark, markLetters, markOfLetter, markSeverity } from './mark-shapes.ts';
+import type { Overview } from './overview.ts';
+import { rowCondition } from './row-condition.ts';
+import { worstFirst } from './steady-order.ts';
+
+export interface NodeMatrix {
+  /** Services, worst first. */
+  readonly columns: readonly { readonly label: string; readonly name: string }[];
+  readonly hiddenColumns: number;
+  /** Whether the hidden services are well. */
+  readonly isRestOk: boolean;
+  readonly rows: readonly {
+    readonly name: string;
+    readonly address: string;
+    /** When its agent fell silent; undefined while it is alive. */
+    readonly goneMs: number | undefined;
+    /** Named by instances only: no agent has registered it. */
+    readonly hasAgent: boolean;
+    readonly zone: string;
+    readonly labels: readonly string[];
+    readonly isDrained: boolean;
+    readonly answered: number;
+    readonly total: number;
+    /** By the label of the service, a letter for each instance. */
+    readonly cells: ReadonlyMap<string, string>;
+  }[];
+}
+
+/** More would not fit on any screen; the worst are shown. */
+const columnsMax = 60;
+
+export function nodeMatrix({ services, nodes }: Pick<Overview, 'services' | 'nodes'>): NodeMatrix {
+  const found = new Map<string, { answered: number; total: number; cells: Map<string, string> }>();
+  for (const name of nodes.keys()) found.set(name, { answered: 0, total: 0, cells: new Map() });
+  for (const row of services.values()) {
+    const { label, nodes: places } = row;
+    const [states, tolerated] = [markLetters(row), new Set(row.tolerated)];
+    for (const [index, name] of places.entries()) {
+      const node = found.get(name) ?? { answered: 0, total: 0, cells: new Map() };
+      found.set(name, node);
+      const letter = states[index]!;
+      node.total++;
+      if (answeredLetters.has(letter) || tolerated.has(index)) node.answered++;
+      node.cells.set(label, (node.cells.get(label) ?? '') + letter);
+    }
+  }
+  const ordered = worstFirst(services);
+  const rows = [...found].map(([name, { answered, cells, total }]) => {
+    const node = nodes.get(name);
+    return {
+      name,
+      address: node?.address ?? '',
+      goneMs: node?.gone,
+      hasAgent: node !== undefined,
+      zone: node?.zone ?? '',
+      labels: node?.labels ?? [],
+      isDrained: node?.isDrained === true,
+      answered,
+      total,
+      cells,
+    };
+  });
+  // Dead hosts first, then by name; numbers in names count as numbers.
+  const byName = new Intl.Collator('en', { numeric: true });
+  rows.sort(
+    (a, b) => Number(b.goneMs !== undefined) - Number(a.goneMs !== undefined) || byName.compare(a.name, b.name),
+  );
+  const next = services.get(ordered[columnsMax] ?? '');
+  return {
+    columns: ordered.slice(0, columnsMax).map((label) => ({ label, name: services.get(label)!.name })),
+    hiddenColumns: Math.max(0, ordered.length - columnsMax),
+    isRestOk: next === undefined || conditionRank(rowCondition(next)) >= conditionRank('ok'),
+    rows,
+  };
+}
+
+/** Each word must occur in the name, address, zone, release or state of the node, or in one of its labels or services. */
+export function matchesNode(row: NodeMatrix['rows'][number], release: string, search: string): boolean {
+  const { address, cells, goneMs, isDrained, labels, name, zone } = row;
+  const states = [goneMs !== undefined && 'failed', isDrained && 'drained'].filter(Boolean);
+  const text = [name, address, zone, release, ...labels, ...states, ...cells.keys()].join(' ').toLowerCase();
+  return search
+    .toLowerCase()
+    .split(/\s+/)
+    .every((word) => text.includes(word));
+}
+
+/** The worst state of a cell, and how many have it: `1/2`, `2` if all do, empty for one instance. */
+export function cellOf(letters: string): { readonly worst: Mark; readonly count: string } {
+  const states = [...letters].map(markOfLetter);
+  const worst = states.reduce((a, b) => (markSeverity(a) > markSeverity(b) ? a : b));
+  const concerned = states.filter((state) => state === worst).length;
+  if (concerned < states.length) return { worst, count: `${concerned}/${states.length}` };
+  return { worst, count: concerned === 1 ? '' : String(concerned) };
+}
+
+/** Those that are held are answered as well. */
+const answeredLetters: ReadonlySet<string> = new Set([letterOf('passing'), letterOf('held'), errorsLetter]);
+
+/** How many nodes there are, also of those that only instances name. */
+export function countNodes({ services, nodes }: Pick<Overview, 'services' | 'nodes'>): number {
+  const names = new Set(nodes.keys());
+  for (const row of services.values()) for (const name of row.nodes) names.add(name);
+  return names.size;
+}
+
+export interface NodeInstance {
+  readonly label: string;
+  readonly service: string;
+  readonly id: string;
+  readonly state: Mark;
+  /** The overview has it only for the worst instance of each service. */
+  readonly problem: string | undefined;
+}
+
+/** The instances on a node, worst first. */
+export function nodeInstances(services: Overview['services'], node: string): readonly NodeInstance[] {
+  const found: NodeInstance[] = [];
+  for (const row of services.values()) {
+    const { label, name, ids, nodes } = row;
+    const states = markLetters(row);
+    for (const [index, place] of nodes.entries()) {
+      if (place !== node) continue;
+      const id = ids[index]!;
+      const problem = row.problem?.node === node && row.problem.id === id ? row.problem.text : undefined;
+      found.push({ label, service: name, id, state: markOfLetter(states[index]!), problem });
+    }
+  }
+  return found.sort((a, b) => markSeverity(b.state) - markSeverity(a.state) || (a.label < b.label ? -1 : 1));
+}

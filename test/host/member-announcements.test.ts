@@ -1,0 +1,37 @@
+import test from 'ava';
+import { MemberNews } from '../../common/client/endpoints/member-news.ts';
+import { silentLogger } from '../../common/log.ts';
+import { seededRandom } from '../../common/runtime/random.ts';
+import { Member, MemberListResponse } from '../../common/wire/api/generated/messages.ts';
+import { MemberAnnouncements } from '../../host/member-announcements.ts';
+import { keeperRecord } from '../../registry/records/keeper/keeper-keys.ts';
+import { ModelEtcd } from '../harness/model-etcd.ts';
+import { SimulatedClock } from '../harness/simulated-clock.ts';
+
+test('the keeper announces each change of the member list, and the news ends with its lease', async (t) => {
+  const clock = new SimulatedClock();
+  const etcd = new ModelEtcd();
+  const members = [Member.create({ id: 1n, clientUrls: ['http://a:1'] })];
+  const service = { ...etcd.service, memberList: async () => MemberListResponse.create({ members }) };
+  const parts = { service, clock, random: seededRandom(1), log: silentLogger, prefix: '/rollcall/' };
+  const news = new MemberNews();
+  etcd.grant(5n, 3);
+  etcd.put(keeperRecord.key(), '{}', 5n);
+  const keeper = new MemberAnnouncements({ ...parts, news: new MemberNews(), isKeeper: () => true });
+  const host = new MemberAnnouncements({ ...parts, news, isKeeper: () => false });
+  await clock.runFor(1_100);
+  t.is(news.text, '1 voter http://a:1');
+  const { revision } = etcd;
+  await clock.runFor(60_000);
+  t.is(etcd.revision, revision);
+  members.push(Member.create({ id: 2n, isLearner: true }));
+  await clock.runFor(1_000);
+  t.is(news.text, '1 voter http://a:1\n2 learner');
+  keeper.close();
+  etcd.leases.clear();
+  etcd.put('other', 'a call lets the model notice the loss');
+  await clock.runFor(2_100);
+  t.is(news.text, undefined);
+  host.close();
+  t.is(clock.pendingTimers, 0);
+});
