@@ -24,11 +24,9 @@ import { collectGarbage } from '../common/runtime/process/collect-garbage.ts';
 import type { RoleEnvironment, RunningRole, StopSignal } from '../common/runtime/role.ts';
 import { readClientTls } from '../common/tls/client-tls.ts';
 import { productVersion } from '../common/version.ts';
-import { startRoles } from '../host/start-parts.ts';
 import type { PreparedRole } from '../network/host-parts.ts';
 import type { HostIntentions } from '../network/intentions/host-intentions.ts';
 import { readListeners } from '../network/intentions/real-listeners.ts';
-import { registryDefaults } from '../registry/catalog/registry-options.ts';
 import type { ProblemList } from '../registry/records/nodes/problem-list.ts';
 import { registerDiskMetrics, registerProbeMetrics } from './agent-metrics.ts';
 import { type AgentSettings, readSettings } from './agent-settings.ts';
@@ -76,13 +74,6 @@ interface Setup
   readonly pace: Pace;
   readonly problems: ProblemList;
   readonly onLease: ((leaseId: bigint | undefined) => void) | undefined;
-}
-
-/** Starts the role in a process of its own. */
-export function start(values: AgentValues, environment: RoleEnvironment): Promise<RunningRole> {
-  const roles = [(closers: AsyncDisposableStack) => prepare(values, environment, closers)];
-  // The agent's `--drop-expired` is about the services that it registers, not those that it reads.
-  return startRoles({ ...environment, values: { ...registryDefaults, ...values, dropExpired: false }, roles });
 }
 
 export async function prepare(

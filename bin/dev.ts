@@ -156,7 +156,9 @@ async function startAll(
     running.push(server);
     await Promise.race([server.readiness?.reached, server.failed]);
     announce('server', server);
-    running.push(await hostModule.start(load(hostModule.options, argv.host) as HostValues, environment, announce));
+    running.push(
+      await hostModule.start(load(hostModule.options, argv.host) as HostValues, environment, { onStarted: announce }),
+    );
   } catch (error) {
     await stopAll(running);
     throw error;

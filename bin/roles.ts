@@ -61,12 +61,16 @@ export const roles: Readonly<Record<ServingName, RoleInfo>> = {
 const modules: Readonly<Record<ServingName, () => Promise<unknown>>> = {
   server: () => import('../server/main.ts'),
   host: () => import('../host/host.ts'),
-  agent: () => import('../agent/main.ts'),
-  dns: () => import('../dns/main.ts'),
-  proxy: () => import('../proxy/main.ts'),
+  agent: () => preset('agent'),
+  dns: () => preset('dns'),
+  proxy: () => preset('proxy'),
   'sync kubernetes': () => import('../sync/kubernetes/main.ts'),
   'sync consul': () => import('../sync/consul/main.ts'),
 };
+
+async function preset(name: 'agent' | 'dns' | 'proxy'): Promise<unknown> {
+  return (await import('../host/presets.ts')).preset(name);
+}
 
 export async function loadRole(name: ServingName): Promise<RoleModule> {
   return (await modules[name]()) as RoleModule;

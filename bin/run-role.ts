@@ -146,10 +146,10 @@ function flagWith(place: string, values: object): string | undefined {
  */
 async function startProxyInstead(error: unknown, env: Environment, environment: RoleEnvironment): Promise<RunningRole> {
   if (!(error instanceof ProxyInstead)) throw error;
-  const { options, startProxy } = await import('../proxy/main.ts');
+  const { options, start } = (await import('../host/presets.ts')).preset('proxy');
   const { values, warnings } = loadOptions(options, { argv: error.argv, env, prefixes: roles.proxy.prefixes });
   for (const warning of warnings) environment.log.warn(warning);
-  return startProxy(values, environment, error.mode);
+  return start(values, environment, error.mode);
 }
 
 /** The variables that are not settings of this table. */

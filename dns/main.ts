@@ -1,4 +1,4 @@
-// Composition root of `rollcall dns`: connects the client, the catalog, the responder and the
+// Composition root of the DNS responder: connects the client, the catalog, the responder and the
 // listeners. The role is ready when it listens; until it has data, it answers SERVFAIL. After a
 // restart under systemd, queries may already be waiting, so it reads the registry first. It also
 // does that if it may have a copy of the registry, because then it has data soon in any case.
@@ -17,7 +17,6 @@ import { seededRandom } from '../common/runtime/random.ts';
 import type { RoleEnvironment, RunningRole } from '../common/runtime/role.ts';
 import { readServerTls } from '../common/tls/server-tls.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
-import { startRoles } from '../host/start-parts.ts';
 import type { PreparedRole, SharedParts } from '../network/host-parts.ts';
 import type { Freshness } from '../registry/catalog/source.ts';
 import { ownNodeName } from '../registry/records/names/node-name.ts';
@@ -66,12 +65,6 @@ export interface RunningDns extends RunningRole {
 export function print(values: DnsValues): string | undefined {
   const { printForwarding } = values;
   return printForwarding === undefined ? undefined : forwardingText(printForwarding, readSettings(values));
-}
-
-/** Starts the role in a process of its own. */
-export async function start(values: DnsValues, environment: RoleEnvironment): Promise<RunningRole> {
-  const roles = [() => prepare(values, environment)];
-  return startRoles({ ...environment, values, roles });
 }
 
 /** `hostAddress` says what the --advertise of an agent in this process stands for now. */

@@ -1,5 +1,5 @@
 // `rollcall host`: agent, DNS responder and proxy in one process, with one credential, one catalog,
-// one data directory and one set of metrics.
+// one data directory and one set of metrics. This file chooses the parts and joins; start-parts.ts starts them.
 
 import { JoinedHost } from '../access/join/joined-host.ts';
 import { exchange } from '../access/trust/join-exchange.ts';
@@ -9,6 +9,7 @@ import * as agent from '../agent/main.ts';
 import type { Origin } from '../common/config/assignment.ts';
 import { selectAddress } from '../common/host/address-selector.ts';
 import { interfaceAddresses } from '../common/host/host-network.ts';
+import type { ProxyMode } from '../common/port/serve/proxy-mode.ts';
 import {
   type DnsNeighbor,
   type RoleEnvironment,
@@ -31,7 +32,7 @@ import { homeOf } from '../registry/sites/site-options.ts';
 import { withFounderToken } from './founder-token.ts';
 import { intentionsOpener } from './intentions.ts';
 import { type HostValues, type PartName, valuesOf, withHostFlags } from './options.ts';
-import { startRoles } from './start-parts.ts';
+import { startParts } from './start-parts.ts';
 
 export { environmentWarnings, options } from './options.ts';
 
@@ -48,6 +49,15 @@ interface ProcessParts {
   /** What is closed after all parts have stopped. */
   readonly last: AsyncDisposableStack;
   readonly handover: Handover | undefined;
+  readonly isJoined: boolean;
+  readonly proxyMode: ProxyMode | undefined;
+}
+
+interface StartOptions {
+  /** Called for each part, when it listens. */
+  readonly onStarted?: (name: PartName, role: RunningRole) => void;
+  /** For `rollcall server --proxy`, whose flags say where the proxy listens, and how it finds its cluster. */
+  readonly proxyMode?: ProxyMode | undefined;
 }
 
 /** The agent comes first: the lease that it takes over is running out. */
@@ -62,9 +72,11 @@ const parts: Readonly<Record<PartName, Part>> = {
   },
   proxy: {
     check: (values) => proxy.check(valuesOf('proxy', values)),
-    prepare(values, environment, { handover }) {
+    prepare(values, environment, { handover, isJoined, proxyMode }) {
       const own = valuesOf('proxy', values);
-      const mode = values.isEtcdPortChosen ? undefined : proxy.unchosenMode(own);
+      // Whoever gives `rollcall proxy` a certificate has asked for its etcd port.
+      const isChosen = values.isEtcdPortChosen || (values.preset === 'proxy' && !isJoined);
+      const mode = proxyMode ?? (isChosen ? undefined : proxy.unchosenMode(own));
       return proxy.prepare(own, environment, { mode, handover, hasVirtualRange: values.virtualRange !== '' });
     },
   },
@@ -102,7 +114,7 @@ export function check(values: HostValues): void {
     try {
       parts[name].check(values);
     } catch (error) {
-      throw reworded(name, error);
+      throw reworded(values, name, error);
     }
   }
 }
@@ -120,17 +132,16 @@ export function print(values: HostValues): string | undefined {
   try {
     return dns.print(valuesOf('dns', values));
   } catch (error) {
-    throw reworded('dns', error);
+    throw reworded(values, 'dns', error);
   }
 }
 
-/** `onStarted` is called for each part, when it listens. */
 export async function start(
   given: HostValues,
   environment: RoleEnvironment,
-  onStarted: (name: PartName, role: RunningRole) => void = () => {},
+  { onStarted, proxyMode }: StartOptions = {},
 ): Promise<RunningRole> {
-  check(given);
+  if (proxyMode === undefined) check(given);
   const callers = parseCallers(given.callers);
   const handover = given.proxy ? await Handover.open(environment) : undefined;
   const node = valuesOf('agent', given).node || ownNodeName();
@@ -143,39 +154,46 @@ export async function start(
     datacenter,
   });
   const values = { ...given, ...joined?.settings };
+  const { preset } = values;
   // The agent, which has the dashboard, starts before the responder.
   let neighbor: DnsNeighbor | undefined;
   const roles = partsOf(values).map((name) => async (last: AsyncDisposableStack): Promise<PreparedRole> => {
     const fail = (error: unknown): never => {
-      throw reworded(name, error);
+      throw reworded(values, name, error);
     };
     const own = {
       ...environment,
       dns: () => neighbor,
-      domains: values.domain,
-      log: environment.log.child({ role: name }),
+      ...(preset === undefined && { domains: values.domain, log: environment.log.child({ role: name }) }),
     };
-    const prepared = await (async () => parts[name].prepare(values, own, { last, handover }))().catch(fail);
+    const process = { last, handover, proxyMode, isJoined: joined !== undefined };
+    const prepared = await Promise.try(parts[name].prepare, values, own, process).catch(fail);
     const start = async (shared: SharedParts): Promise<RunningRole> => {
       const role = await prepared.start(shared).catch(fail);
       neighbor ??= role.dns;
-      onStarted(name, role);
-      const routes = Object.entries(role.routes ?? {}).map(([flag, declared]) => [withHostFlags(name, flag), declared]);
+      onStarted?.(name, role);
+      const routes = Object.entries(role.routes ?? {}).map(([flag, declared]) => [
+        worded(values, name, flag),
+        declared,
+      ]);
       return { ...role, routes: Object.fromEntries(routes) };
     };
     // The rights of a joined host are for its node, also without an agent.
     return {
       ...prepared,
-      reporter: { role: 'host', node: joined === undefined ? prepared.reporter.node : node },
+      reporter: joined === undefined ? { ...prepared.reporter, role: preset ?? 'host' } : { role: 'host', node },
       start,
     };
   });
-  // `--drop-expired` is the agent's: it is about the services of this host.
-  const edge = { values: { ...values, dropExpired: false }, roles, joined, virtualRange: virtualRangeOf(values) };
+  // Elsewhere `--drop-expired` is the agent's: it is about the services of this host, not those that it reads.
+  const dropExpired = values.dropExpired && (preset === 'dns' || preset === 'proxy');
   const openIntentions = intentionsOpener(values, { ...environment, node, joined, callers });
-  const running = await startRoles({
+  const running = await startParts({
     ...environment,
-    ...edge,
+    values: { ...values, dropExpired },
+    roles,
+    joined,
+    virtualRange: virtualRangeOf(values),
     openIntentions,
     dnsPlace: valuesOf('dns', values).listen.join(),
   });
@@ -188,8 +206,12 @@ export async function start(
   return { ...running, dns: neighbor, stop: (signal) => (stopping ??= stop(signal)) };
 }
 
-/** The error of a part, with the names that its flags have here. */
-function reworded(name: PartName, error: unknown): unknown {
-  if (error instanceof UsageError || error instanceof StartError) error.message = withHostFlags(name, error.message);
+/** A text of a part, with the names that its flags have in this command. */
+function worded({ preset }: HostValues, name: PartName, text: string): string {
+  return preset === undefined ? withHostFlags(name, text) : text;
+}
+
+function reworded(values: HostValues, name: PartName, error: unknown): unknown {
+  if (error instanceof UsageError || error instanceof StartError) error.message = worded(values, name, error.message);
   return error;
 }

@@ -8,7 +8,7 @@ import { GuardClient } from '../network/intentions/guard-socket.ts';
 import { HostIntentions } from '../network/intentions/host-intentions.ts';
 import { callerResolver, RealMachine } from '../network/intentions/real-machine.ts';
 import type { HostValues } from './options.ts';
-import type { EdgeProcess } from './start-parts.ts';
+import type { HostProcess } from './start-parts.ts';
 
 interface HostParts extends RoleEnvironment {
   readonly node: string;
@@ -17,7 +17,7 @@ interface HostParts extends RoleEnvironment {
 }
 
 /** Throws a UsageError if the host has settings for intentions, and cannot take part in them. */
-export function intentionsOpener(values: HostValues, { joined, ...parts }: HostParts): EdgeProcess['openIntentions'] {
+export function intentionsOpener(values: HostValues, { joined, ...parts }: HostParts): HostProcess['openIntentions'] {
   if (joined === undefined && parts.callers.length > 0) {
     throw new UsageError(
       '--callers needs a host that has joined its cluster with --join, because its token must allow the names',

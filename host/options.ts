@@ -4,7 +4,6 @@
 import { aclOptions } from '../access/acl/acl-options.ts';
 import { joinOptions } from '../access/trust/join-options.ts';
 import { options as agentOptions } from '../agent/options.ts';
-import { roles } from '../bin/roles.ts';
 import { clientOptions } from '../common/config/client-options.ts';
 import { type Environment, environmentName } from '../common/config/environment.ts';
 import {
@@ -20,13 +19,13 @@ import { defaultGuardSocket } from '../network/intentions/plan.ts';
 import { options as proxyOptions } from '../proxy/options.ts';
 import { registryOptions } from '../registry/catalog/registry-options.ts';
 
-const tables = { agent: agentOptions, dns: dnsOptions, proxy: proxyOptions } as const;
+export const tables = { agent: agentOptions, dns: dnsOptions, proxy: proxyOptions } as const;
 
 export type PartName = keyof typeof tables;
 
 const part = (help: string) => ({ kind: 'boolean', default: true, section: 'Parts', help }) as const;
 
-const shared = defineOptions({
+export const shared = defineOptions({
   ...registryOptions,
   ...clientOptions,
   ...aclOptions,
@@ -53,7 +52,6 @@ const shared = defineOptions({
     ...registryOptions.prefix,
     help: 'key prefix of the registry; a prefix other than the default needs --agent=false',
   },
-  follow: { ...registryOptions.follow, default: 'auto' },
   domain: dnsOptions.domain,
   'xds-listen': { ...proxyOptions['xds-listen'], section: 'xDS' },
   'virtual-range': {
@@ -87,6 +85,8 @@ const shared = defineOptions({
 export type HostValues = OptionValues<typeof shared> & {
   /** The operator has set --proxy-listen-addr, perhaps to its default. */
   readonly isEtcdPortChosen?: boolean;
+  /** The command, if it is not `host`. */
+  readonly preset?: PartName;
 };
 
 /** What most hosts need. --help begins with these. */
@@ -106,7 +106,7 @@ const usual = [
 const titles: Readonly<Record<PartName, string>> = { agent: 'Agent', dns: 'DNS', proxy: 'Proxy' };
 
 /** `listen` of the DNS responder is `dns-listen`. */
-function hostFlag(name: PartName, flag: string): string {
+export function hostFlag(name: PartName, flag: string): string {
   return name === 'agent' || Object.hasOwn(shared, flag) || !Object.hasOwn(tables[name], flag)
     ? flag
     : `${name}-${flag}`;
@@ -157,8 +157,8 @@ export function valuesOf<N extends PartName>(name: N, values: HostValues): Optio
 export function environmentWarnings(env: Environment): readonly string[] {
   return (Object.keys(tables) as PartName[]).flatMap((name) =>
     Object.keys(tables[name]).flatMap((flag) => {
-      const separate = environmentName(roles[name].prefixes[0]!, flag);
-      const own = environmentName(roles.host.prefixes[0]!, hostFlag(name, flag));
+      const separate = environmentName(`ROLLCALL_${name.toUpperCase()}_`, flag);
+      const own = environmentName('ROLLCALL_HOST_', hostFlag(name, flag));
       return env[separate] && !env[own] ? [`${separate}: ignored; "rollcall host" reads ${own}`] : [];
     }),
   );

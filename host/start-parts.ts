@@ -1,6 +1,5 @@
-// Composition root of every process at the edge: it gives one or more roles one cluster client, one
-// registry and one set of metrics. A role alone and `rollcall host` start in the same way. Beside
-// other roles, a proxy forwards calls over connections of its own.
+// Gives the parts of a host one cluster client, one registry and one set of metrics, and starts them.
+// Beside other parts, the proxy forwards calls over connections of its own.
 
 import { type AclValues, readDefaultSecrets } from '../access/acl/acl-options.ts';
 import { HostAcls } from '../access/acl/host-acls.ts';
@@ -53,7 +52,7 @@ import { MemberAnnouncements } from './member-announcements.ts';
 /** The second client gets the same announcements, and the first one checks them every minute. */
 const upstreamMembersMs = 3_600_000;
 
-export interface EdgeProcess extends RoleEnvironment {
+export interface HostProcess extends RoleEnvironment {
   readonly values: RoleClientValues & RegistryValues & Partial<AclValues>;
   /** In the order in which they start and stop. What they add to `closers` is closed last. */
   readonly roles: readonly ((closers: AsyncDisposableStack) => PreparedRole | Promise<PreparedRole>)[];
@@ -77,14 +76,14 @@ interface JoinedProcess extends JoinedAccess {
 const collectedHeapBytesMax = 64 * 1024 * 1024;
 
 /** If one role cannot start, the others are stopped. */
-export async function startRoles({
+export async function startParts({
   roles,
   joined,
   virtualRange: range,
   dnsPlace = '',
   openIntentions,
   ...options
-}: EdgeProcess): Promise<RunningRole> {
+}: HostProcess): Promise<RunningRole> {
   const { clock, log, values } = options;
   const closers = new AsyncDisposableStack();
   const running: RunningRole[] = [];

@@ -1,4 +1,4 @@
-// What a role at the edge gives to its process, and what it gets from it (start-roles.ts).
+// What the agent, the DNS responder and the proxy give to the process of a host, and get from it (host/start-parts.ts).
 
 import type { HostAcls } from '../access/acl/host-acls.ts';
 import type { JoinedAccess } from '../access/join/joined-host.ts';

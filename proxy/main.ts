@@ -1,4 +1,4 @@
-// Composition root of `rollcall proxy`: an etcd endpoint on this machine in front of a list of
+// Composition root of the proxy: an etcd endpoint on this machine in front of a list of
 // others. The cluster need not be reachable: until it is, clients can connect and get a
 // corresponding error.
 
@@ -17,14 +17,13 @@ import { addV2MembersRoutes } from '../common/port/v2-api/v2-members-routes.ts';
 import { type RoleEnvironment, type RunningRole, UsageError } from '../common/runtime/role.ts';
 import { readClientTls } from '../common/tls/client-tls.ts';
 import { readServerTls, wantsTls } from '../common/tls/server-tls.ts';
-import { startRoles } from '../host/start-parts.ts';
 import type { PreparedRole, SharedParts } from '../network/host-parts.ts';
 import { layoutsOf } from '../registry/catalog/registry-options.ts';
 import { probePort } from '../registry/keeper/tcp-reach.ts';
 import { ownNodeName } from '../registry/records/names/node-name.ts';
 import { homeOf } from '../registry/sites/site-options.ts';
 import { namespaceService } from './front/namespace-service.ts';
-import { Handover } from './handover/handover.ts';
+import type { Handover } from './handover/handover.ts';
 import { withMemberUrls } from './member-urls.ts';
 import type { ProxyValues } from './options.ts';
 import { createProxyMetrics } from './proxy-metrics.ts';
@@ -60,21 +59,6 @@ const v2FormFactor = 3;
 const reachMaxMs = 5_000;
 /** How long calls in progress may continue after a stop request. */
 const stopGraceMs = 2_000;
-
-export async function start(values: ProxyValues, environment: RoleEnvironment): Promise<RunningRole> {
-  return startProxy(values, environment, ownMode(values));
-}
-
-/** Starts a proxy that listens, and finds its cluster, as `mode` says instead of `values`. */
-export async function startProxy(
-  values: ProxyValues,
-  environment: RoleEnvironment,
-  mode: ProxyMode,
-): Promise<RunningRole> {
-  const handover = await Handover.open(environment);
-  const roles = [() => prepare(values, environment, { mode, handover })];
-  return startRoles({ ...environment, values, roles });
-}
 
 function ownMode(values: ProxyValues): ProxyMode {
   if (values.discoverySrv === '') refuseLoop(values);

@@ -2,7 +2,6 @@
 // its last known state may be used. Every role with a catalog spreads these rows into its own
 // table, so that they mean the same everywhere.
 
-import { defaultValues } from '../../common/config/load-options.ts';
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
 import { rowsIn } from '../../common/config/option-rows.ts';
 import { UsageError } from '../../common/runtime/role.ts';
@@ -29,7 +28,7 @@ export const followOptions = defineOptions({
   follow: {
     kind: 'enum',
     values: ['all', 'used', 'auto'],
-    default: 'all',
+    default: 'auto',
     section,
     help: 'which services to keep in memory: "all", or only the services "used" by clients; "auto" switches from all to used above about 20,000 instances or 32MiB',
   },
@@ -76,7 +75,6 @@ export const registryOptions = defineOptions({
 export type RegistryValues = OptionValues<typeof registryOptions>;
 
 /** For a role that lacks some of the flags. */
-export const registryDefaults: RegistryValues = defaultValues(registryOptions);
 
 /** The layouts to read. Throws a UsageError if their prefixes overlap. */
 export function layoutsOf(values: ForeignValues & Pick<RegistryValues, 'prefix' | 'dropExpired'>): KeyLayout[] {

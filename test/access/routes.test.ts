@@ -5,13 +5,12 @@ import { writeFileSync } from 'node:fs';
 import { type IncomingMessage, request } from 'node:http';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import * as agent from '../../agent/main.ts';
 import { noAcls } from '../../agent/requests/not-offered.ts';
 import { Routes } from '../../common/port/routes/routes.ts';
 import type { Declaration, Right } from '../../common/runtime/route-declaration.ts';
 import { methods } from '../../common/wire/api/generated/service.ts';
 import type { Method } from '../../common/wire/api/method.ts';
-import * as proxy from '../../proxy/main.ts';
+import { preset } from '../../host/presets.ts';
 import * as server from '../../server/main.ts';
 import { runToEnd } from '../cli/verb-run.ts';
 import { eventually } from '../harness/eventually.ts';
@@ -20,6 +19,9 @@ import { nextEvent } from '../harness/next-event.ts';
 import { memoryDirectory, serverArgs, temporaryDirectory } from '../harness/rollcall.ts';
 import { portOf, startRole } from './start-role.ts';
 import { checkPage, declarationTable } from './table.ts';
+
+const agent = preset('agent');
+const proxy = preset('proxy');
 
 type Headers = Readonly<Record<string, string>>;
 

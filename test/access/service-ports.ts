@@ -8,8 +8,7 @@ import { request as secureRequest } from 'node:https';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
 import type { ExecutionContext } from 'ava';
-import * as dns from '../../dns/main.ts';
-import * as proxy from '../../proxy/main.ts';
+import { preset } from '../../host/presets.ts';
 import { buildQuery } from '../dns/harness/build-query.ts';
 import { decodeMessage } from '../dns/harness/decode-message.ts';
 import type { CertificateFiles } from '../harness/certificates.ts';
@@ -18,6 +17,9 @@ import { nextEvent } from '../harness/next-event.ts';
 import { rawClient, slotsOf } from '../proxy/xds/raw-client.ts';
 import type { SecuredCluster } from './secured-cluster.ts';
 import { portOf, startRole } from './start-role.ts';
+
+const dns = preset('dns');
+const proxy = preset('proxy');
 
 const host = '127.0.0.1';
 const web = 'web.service.rollcall.internal';

@@ -24,7 +24,8 @@ import {
 } from '../../common/wire/api/generated/messages.ts';
 import { methods } from '../../common/wire/api/generated/service.ts';
 import type { Method } from '../../common/wire/api/method.ts';
-import { createGrpcServer, type StreamHandler, type UnaryHandler } from '../../common/wire/grpc/server.ts';
+import type { StreamHandler, UnaryHandler } from '../../common/wire/grpc/route.ts';
+import { createGrpcServer } from '../../common/wire/grpc/server.ts';
 import { decode, encode } from '../../common/wire/protobuf/codec.ts';
 import { bytesCodec } from '../common/wire/grpc/text-codec.ts';
 import { benchKey, benchValue } from './checked-load.ts';

@@ -14,7 +14,8 @@ import {
 import { methods } from '../../common/wire/api/generated/service.ts';
 import type { Method } from '../../common/wire/api/method.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
-import { createGrpcServer, type UnaryHandler } from '../../common/wire/grpc/server.ts';
+import type { UnaryHandler } from '../../common/wire/grpc/route.ts';
+import { createGrpcServer } from '../../common/wire/grpc/server.ts';
 import { eventually } from '../harness/eventually.ts';
 import { Cleanup } from './cleanup.ts';
 

@@ -15,7 +15,8 @@ import {
 import { methods } from '../../common/wire/api/generated/service.ts';
 import { messageTypeOf } from '../../common/wire/api/json.ts';
 import type { Method } from '../../common/wire/api/method.ts';
-import { createGrpcServer, type StreamHandler, type UnaryHandler } from '../../common/wire/grpc/server.ts';
+import type { StreamHandler, UnaryHandler } from '../../common/wire/grpc/route.ts';
+import { createGrpcServer } from '../../common/wire/grpc/server.ts';
 import { ConnectionError } from '../../common/wire/http2/error-code.ts';
 import { clientPreface, encodeSettings, Setting } from '../../common/wire/http2/frame.ts';
 import { HpackDecoder } from '../../common/wire/http2/hpack-decoder.ts';

@@ -23,13 +23,13 @@ import type { LimitList } from '../../common/runtime/limits/limit-list.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { publicTls } from '../../common/tls/client-tls.ts';
 import { QueryTable } from '../../registry/catalog/query-table.ts';
-import { registryDefaults } from '../../registry/catalog/registry-options.ts';
 import { aclKey } from '../../registry/records/access/acl-records.ts';
 import { nodeSessionsPrefix, type SessionSettings, sessionRecords } from '../../registry/records/kv/kv-records.ts';
 import { ProblemList } from '../../registry/records/nodes/problem-list.ts';
 import { formatQuery, readPreparedQuery } from '../../registry/records/routing/prepared-query.ts';
 import { ecKey, pemOf, sign } from '../access/login/issuer.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
+import { registryDefaults } from '../harness/registry-defaults.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 import { never, type SharedLimit, served, silentServer, type Who } from './shared-limit.ts';
 

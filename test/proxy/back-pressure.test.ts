@@ -11,9 +11,11 @@ import { serveService } from '../../common/port/serve/serve-service.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
 import { SnapshotRequest, SnapshotResponse } from '../../common/wire/api/generated/messages.ts';
-import { options, start } from '../../proxy/main.ts';
+import { preset } from '../../host/presets.ts';
 import { eventually } from '../harness/eventually.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
+
+const { options, start } = preset('proxy');
 
 const environment = { clock: realClock, random: systemRandom, log: silentLogger };
 const blobBytes = 64 * 1024;

@@ -5,10 +5,12 @@ import { defaultValues } from '../../common/config/load-options.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
-import { options, start } from '../../proxy/main.ts';
+import { preset } from '../../host/presets.ts';
 import { Etcd } from '../harness/etcd.ts';
 import { eventually } from '../harness/eventually.ts';
 import { withEtcd } from '../harness/tools.ts';
+
+const { options, start } = preset('proxy');
 
 withEtcd('etcd3 reads, writes, locks, leases and watches through the proxy, across a restart of etcd', async (t) => {
   const etcd = await Etcd.start(t);

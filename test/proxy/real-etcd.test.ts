@@ -9,7 +9,7 @@ import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { StartError, UsageError } from '../../common/runtime/role.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
-import { options, start } from '../../proxy/main.ts';
+import { preset } from '../../host/presets.ts';
 import type { ProxyValues } from '../../proxy/options.ts';
 import { Etcd, etcdctl } from '../harness/etcd.ts';
 import { eventually } from '../harness/eventually.ts';
@@ -17,6 +17,8 @@ import { FaultLink } from '../harness/fault-link.ts';
 import { freePort } from '../harness/free-ports.ts';
 import { nextEvent } from '../harness/next-event.ts';
 import { withEtcd } from '../harness/tools.ts';
+
+const { options, start } = preset('proxy');
 
 const environment = { clock: realClock, random: systemRandom, log: silentLogger };
 

@@ -6,10 +6,12 @@ import { silentLogger } from '../../common/log.ts';
 import type { ProxyMode } from '../../common/port/serve/proxy-mode.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
-import { options, startProxy } from '../../proxy/main.ts';
+import { preset } from '../../host/presets.ts';
 import { Etcd } from '../harness/etcd.ts';
 import { freePort, freePorts } from '../harness/free-ports.ts';
 import { withEtcd } from '../harness/tools.ts';
+
+const { options, start: startProxy } = preset('proxy');
 
 async function proxyOf(t: ExecutionContext, endpoints: readonly string[], mode: Partial<ProxyMode> = {}) {
   const listen = [{ host: '127.0.0.1', port: 0 }];

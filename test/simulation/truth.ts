@@ -19,7 +19,7 @@ import {
   MembershipCommand,
   MembershipCommandKind,
 } from '../../server/commands/generated/commands.ts';
-import type { Entry } from '../../server/raft/types.ts';
+import type { Entry } from '../../server/raft/entry.ts';
 import { KvModel, Refusal } from '../server/model/kv-model.ts';
 import { summary } from './invariants.ts';
 import { demand } from './journal.ts';

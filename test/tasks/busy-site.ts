@@ -28,7 +28,6 @@ import {
 } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { MemberAnnouncements } from '../../host/member-announcements.ts';
-import { registryDefaults } from '../../registry/catalog/registry-options.ts';
 import { HostRegistry } from '../../registry/host-registry.ts';
 import { Registrar } from '../../registry/publish/registrar.ts';
 import { aclKey, aclModeRecord } from '../../registry/records/access/acl-records.ts';
@@ -42,6 +41,7 @@ import { SyncCopy } from '../../sync/sync-copy.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
 import { noNetwork } from '../harness/no-network.ts';
 import { RecordingLogger } from '../harness/recording-logger.ts';
+import { registryDefaults } from '../harness/registry-defaults.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 import { SimDisk } from '../simulation/edge/disk.ts';
 import { ModelKubernetes } from '../sync/model-kubernetes.ts';

@@ -4,9 +4,9 @@
 
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import test, { type ExecutionContext } from 'ava';
-import * as agent from '../../../agent/main.ts';
 import { unsureWaitMs } from '../../../agent/requests/long-polls.ts';
 import { narrowingParameters } from '../../../agent/requests/parameters.ts';
+import { preset } from '../../../host/presets.ts';
 import * as server from '../../../server/main.ts';
 import { portOf, startRole } from '../../access/start-role.ts';
 import { runToEnd } from '../../cli/verb-run.ts';
@@ -14,6 +14,8 @@ import { eventually } from '../../harness/eventually.ts';
 import { freePorts } from '../../harness/free-ports.ts';
 import { send } from '../../harness/real-consul.ts';
 import { memoryDirectory, serverArgs } from '../../harness/rollcall.ts';
+
+const agent = preset('agent');
 
 /** Longer than the wait of a host that doubts an index. */
 const waitMs = unsureWaitMs + 300;

@@ -26,11 +26,11 @@ import { BodyReader } from '../../../common/port/gateway/request-body.ts';
 import { BrowserPolicy } from '../../../common/port/routes/browser-policy.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { publicTls } from '../../../common/tls/client-tls.ts';
-import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
 import { Registrar } from '../../../registry/publish/registrar.ts';
 import { noNetwork } from '../../harness/no-network.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
+import { registryDefaults } from '../../harness/registry-defaults.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { DistantCluster } from '../publish/distant-cluster.ts';
 

@@ -5,7 +5,8 @@ import type { Dial } from '../../../common/client/endpoints/dial.ts';
 import type { Inbound } from '../../../common/wire/api/call.ts';
 import { ResponseHeader, StatusResponse } from '../../../common/wire/api/generated/messages.ts';
 import type { Method } from '../../../common/wire/api/method.ts';
-import type { CallOptions, ClientStream, GrpcClient } from '../../../common/wire/grpc/client.ts';
+import type { ClientStream, GrpcClient } from '../../../common/wire/grpc/client.ts';
+import type { CallOptions } from '../../../common/wire/grpc/client-call.ts';
 
 /** What happens when a client connects to an endpoint. */
 export type Fate = 'accept' | 'refuse' | 'ignore';

@@ -10,7 +10,7 @@ import { type Client, Responder, type Transport } from '../../../dns/respond/res
 import { createStats, type DnsStats } from '../../../dns/stats.ts';
 import { type BootstrapMember, BootstrapNames } from '../../../dns/zone/bootstrap.ts';
 import type { ZoneView } from '../../../dns/zone/resolver.ts';
-import type { AddressSource } from '../../../dns/zone/virtual-owners.ts';
+import type { AddressSource } from '../../../dns/zone/virtual-lookup.ts';
 import { createZone, type Zone } from '../../../dns/zone/zone.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
 import type { Freshness } from '../../../registry/catalog/source.ts';

@@ -1,10 +1,11 @@
 import test from 'ava';
 import { callsViaOf, checkCallsVia, ignoredViaGap } from '../../../network/intentions/calls-via.ts';
+import type { KnownService, MachineFacts } from '../../../network/intentions/facts.ts';
 import { containerGaps } from '../../../network/intentions/gaps.ts';
 import { outsideRefusals } from '../../../network/intentions/guard/outside-peers.ts';
 import { rulesetOf } from '../../../network/intentions/guard/ruleset.ts';
 import { lostEndpoints } from '../../../network/intentions/known-services.ts';
-import { type KnownService, type MachineFacts, makePlan } from '../../../network/intentions/make-plan.ts';
+import { makePlan } from '../../../network/intentions/make-plan.ts';
 import { checkedPlan, type Sender, tokenOf } from '../../../network/intentions/plan.ts';
 import { nextClaims, type Offer } from '../../../network/intentions/port-claims.ts';
 import { Verdicts } from '../../../network/intentions/verdict.ts';

@@ -3,7 +3,6 @@
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
-import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
 import type { Need } from '../../../registry/catalog/source.ts';
 import { createKeeper } from '../../../registry/create-keeper.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
@@ -11,6 +10,7 @@ import { leaseRecordKey, leaseRecords } from '../../../registry/records/leases/l
 import { settled } from '../../../registry/resolve/resolution.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { noNetwork } from '../../harness/no-network.ts';
+import { registryDefaults } from '../../harness/registry-defaults.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 export const minuteMs = 60_000;

@@ -10,12 +10,12 @@ import { BootstrapNames } from '../../../dns/zone/bootstrap.ts';
 import { resolve } from '../../../dns/zone/resolver.ts';
 import { createZone } from '../../../dns/zone/zone.ts';
 import { Balancer } from '../../../proxy/balance/balancer.ts';
-import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
 import { createKeeper } from '../../../registry/create-keeper.ts';
 import type { CopyMedium } from '../../../registry/follow/registry-copy.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
 import { waitsMax } from '../../../registry/resolve/resolution.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
+import { registryDefaults } from '../../harness/registry-defaults.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 type Name = 'dc1' | 'dc2' | 'dc3';

@@ -11,7 +11,6 @@ import { BootstrapNames } from '../../../dns/zone/bootstrap.ts';
 import { createZone } from '../../../dns/zone/zone.ts';
 import type { Destination } from '../../../proxy/balance/balancer.ts';
 import { followServices } from '../../../proxy/services.ts';
-import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
 import { createKeeper } from '../../../registry/create-keeper.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
 import { journalRecords } from '../../../registry/records/journal/journal-batch.ts';
@@ -21,6 +20,7 @@ import { hostOutliers, troublesOf } from '../../../registry/usage/troubles.ts';
 import { buildQuery } from '../../dns/harness/build-query.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { noNetwork } from '../../harness/no-network.ts';
+import { registryDefaults } from '../../harness/registry-defaults.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 export const minute = 60_000;

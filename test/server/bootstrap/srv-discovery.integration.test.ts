@@ -6,12 +6,14 @@ import { loadOptions } from '../../../common/config/load-options.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
-import { options, start } from '../../../dns/main.ts';
+import { preset } from '../../../host/presets.ts';
 import { bootstrapConfig } from '../../../server/bootstrap/bootstrap-source.ts';
 import { serverNames } from '../../../server/bootstrap/node-names.ts';
 import { planBootstrap } from '../../../server/bootstrap/plan-bootstrap.ts';
 import type { BootstrapPlan } from '../../../server/bootstrap/planned-members.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
+
+const { options, start } = preset('dns');
 
 const domain = 'rollcall.internal';
 

@@ -14,8 +14,9 @@
 //   compact M KEEP | log M | status
 //   quiet COMMAND                runs it without showing the effects
 
+import type { Entry, Position } from '../../../server/raft/entry.ts';
 import type { Message } from '../../../server/raft/message.ts';
-import type { Entry, HardState, Position, RaftLimits } from '../../../server/raft/types.ts';
+import type { HardState, RaftLimits } from '../../../server/raft/types.ts';
 import { SimCluster } from './sim-cluster.ts';
 import { decodeConfiguration, type SimMember } from './sim-member.ts';
 

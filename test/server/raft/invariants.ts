@@ -2,9 +2,10 @@
 // are checked from outside, using what members send, write, apply and answer. A violation is an
 // error that names the invariant.
 
+import type { Entry } from '../../../server/raft/entry.ts';
 import type { Message } from '../../../server/raft/message.ts';
 import { quorumSize } from '../../../server/raft/quorum.ts';
-import type { Entry, HardState } from '../../../server/raft/types.ts';
+import type { HardState } from '../../../server/raft/types.ts';
 import { digestOf, type SimMember } from './sim-member.ts';
 
 export class Breach extends Error {

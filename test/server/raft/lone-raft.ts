@@ -1,9 +1,10 @@
 // A single core whose peers are simulated by the test's messages.
 
 import { seededRandom } from '../../../common/runtime/random.ts';
+import type { Entry } from '../../../server/raft/entry.ts';
 import type { Message, MessageBody } from '../../../server/raft/message.ts';
 import { Raft, type RaftOptions } from '../../../server/raft/raft.ts';
-import type { Entry, ReadState } from '../../../server/raft/types.ts';
+import type { ReadState } from '../../../server/raft/types.ts';
 
 export const self = 1n;
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
+import type { Entry, Position } from '../../../server/raft/entry.ts';
 import { RaftLog } from '../../../server/raft/raft-log.ts';
-import type { Entry, Position } from '../../../server/raft/types.ts';
 import fc from '../../harness/fast-check.ts';
 import { processorMs } from '../../harness/processor-ms.ts';
 

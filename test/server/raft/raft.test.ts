@@ -2,8 +2,9 @@
 
 import test from 'ava';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import type { Entry } from '../../../server/raft/entry.ts';
 import { Raft, type RaftOptions } from '../../../server/raft/raft.ts';
-import type { Entry, Ready } from '../../../server/raft/types.ts';
+import type { Ready } from '../../../server/raft/types.ts';
 
 const id = 7n;
 

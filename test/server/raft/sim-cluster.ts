@@ -2,8 +2,9 @@
 // write, a crash), after which the invariants are checked.
 
 import { type Random, seededRandom } from '../../../common/runtime/random.ts';
+import type { Entry } from '../../../server/raft/entry.ts';
 import type { Message } from '../../../server/raft/message.ts';
-import type { Entry, HardState, RaftLimits, Ready } from '../../../server/raft/types.ts';
+import type { HardState, RaftLimits, Ready } from '../../../server/raft/types.ts';
 import { Invariants } from './invariants.ts';
 import { type Configuration, encodeConfiguration, SimMember, type Surroundings } from './sim-member.ts';
 import { SimNetwork } from './sim-network.ts';

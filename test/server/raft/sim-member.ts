@@ -3,9 +3,10 @@
 // machine that is a digest.
 
 import type { Random } from '../../../common/runtime/random.ts';
+import type { Entry, Position } from '../../../server/raft/entry.ts';
 import type { Message } from '../../../server/raft/message.ts';
 import { Raft } from '../../../server/raft/raft.ts';
-import type { Entry, HardState, Position, RaftLimits, Ready } from '../../../server/raft/types.ts';
+import type { HardState, RaftLimits, Ready } from '../../../server/raft/types.ts';
 
 export interface Configuration {
   readonly voters: readonly bigint[];

@@ -3,10 +3,10 @@
 
 import type { TxnRequest } from '../../../common/wire/api/generated/messages.ts';
 import type { Catalog } from '../../../registry/catalog/catalog.ts';
-import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
 import type { RemoteClient } from '../../../registry/follow/remote-link.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
 import { policyDefaults } from '../../../registry/records/routing/service-policy.ts';
+import { registryDefaults } from '../../harness/registry-defaults.ts';
 import { Breach, demand } from '../journal.ts';
 import { failbackExcuses } from './excuses.ts';
 import { type Life, Machine, type Site } from './machine.ts';

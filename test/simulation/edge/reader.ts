@@ -4,11 +4,11 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { HostAcls } from '../../../access/acl/host-acls.ts';
 import type { Catalog } from '../../../registry/catalog/catalog.ts';
-import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
 import type { CopyMedium } from '../../../registry/follow/registry-copy.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
 import type { Resolver } from '../../../registry/resolve/resolver.ts';
 import { everyInstance, type Selector, wholeService } from '../../../registry/resolve/selector.ts';
+import { registryDefaults } from '../../harness/registry-defaults.ts';
 import { secret } from './acl-operator.ts';
 import { type Life, Machine, type Site } from './machine.ts';
 import { Watcher } from './watcher.ts';

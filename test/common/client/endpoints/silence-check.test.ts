@@ -7,7 +7,7 @@ import { silentLogger } from '../../../../common/log.ts';
 import { seededRandom } from '../../../../common/runtime/random.ts';
 import { apiError } from '../../../../common/wire/api/errors.ts';
 import { PutRequest, RangeRequest } from '../../../../common/wire/api/generated/messages.ts';
-import type { CallOptions } from '../../../../common/wire/grpc/client.ts';
+import type { CallOptions } from '../../../../common/wire/grpc/client-call.ts';
 import { SimulatedClock } from '../../../harness/simulated-clock.ts';
 import { FakeNetwork } from '../fake-dial.ts';
 

@@ -3,13 +3,8 @@
 
 import { Duplex } from 'node:stream';
 import type { Method } from '../../../../common/wire/api/method.ts';
-import {
-  createGrpcServer,
-  type GrpcServer,
-  type GrpcServerOptions,
-  type StreamHandler,
-  type UnaryHandler,
-} from '../../../../common/wire/grpc/server.ts';
+import type { StreamHandler, UnaryHandler } from '../../../../common/wire/grpc/route.ts';
+import { createGrpcServer, type GrpcServer, type GrpcServerOptions } from '../../../../common/wire/grpc/server.ts';
 import { clientPreface, Flag, FrameType } from '../../../../common/wire/http2/frame.ts';
 import { HpackDecoder } from '../../../../common/wire/http2/hpack-decoder.ts';
 import { SimulatedClock } from '../../../harness/simulated-clock.ts';

@@ -2,7 +2,8 @@
 // and shows the frames that come back. No sockets are involved; the connection under test records
 // its events.
 
-import { type ConnectionEvents, Http2Connection } from '../../../../common/wire/http2/connection.ts';
+import { Http2Connection } from '../../../../common/wire/http2/connection.ts';
+import type { ConnectionEvents } from '../../../../common/wire/http2/connection-events.ts';
 import {
   clientPreface,
   encodeFrame,

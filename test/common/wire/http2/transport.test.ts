@@ -1,6 +1,7 @@
 import { Duplex } from 'node:stream';
 import test from 'ava';
-import { type ConnectionEvents, Http2Connection } from '../../../../common/wire/http2/connection.ts';
+import { Http2Connection } from '../../../../common/wire/http2/connection.ts';
+import type { ConnectionEvents } from '../../../../common/wire/http2/connection-events.ts';
 import { ConnectionTurns } from '../../../../common/wire/http2/connection-turns.ts';
 import { ErrorCode } from '../../../../common/wire/http2/error-code.ts';
 import { clientPreface, encodeFrame, Flag, FrameType } from '../../../../common/wire/http2/frame.ts';

@@ -2,13 +2,13 @@ import test from 'ava';
 import { outgoingCall } from '../../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../../common/log.ts';
 import { seededRandom } from '../../../../common/runtime/random.ts';
-import { registryDefaults } from '../../../../registry/catalog/registry-options.ts';
 import { HostRegistry } from '../../../../registry/host-registry.ts';
 import { confirmationSpreadMs } from '../../../../registry/presence/drain-progress.ts';
 import { formatDrainedMark } from '../../../../registry/records/drains/drained-instances.ts';
 import { type OpenTraffic, readerRecords } from '../../../../registry/records/reports/reader-record.ts';
 import { ModelEtcd } from '../../../harness/model-etcd.ts';
 import { noNetwork } from '../../../harness/no-network.ts';
+import { registryDefaults } from '../../../harness/registry-defaults.ts';
 import { SimulatedClock } from '../../../harness/simulated-clock.ts';
 
 const web = '/rollcall/services/web/web-1';

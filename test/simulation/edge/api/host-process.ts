@@ -16,10 +16,10 @@ import { chosenAddress } from '../../../../common/client/host-address.ts';
 import { defaultValues } from '../../../../common/config/load-options.ts';
 import { MetricsRegistry } from '../../../../common/metrics/metrics.ts';
 import { memoryInUse } from '../../../../common/metrics/process-metrics.ts';
-import { registryDefaults } from '../../../../registry/catalog/registry-options.ts';
 import { HostRegistry } from '../../../../registry/host-registry.ts';
 import type { Probes } from '../../../../registry/keeper/probe-queue.ts';
 import { noNetwork } from '../../../harness/no-network.ts';
+import { registryDefaults } from '../../../harness/registry-defaults.ts';
 import type { Life, Signal } from '../machine.ts';
 
 export interface HostSettings {

@@ -1,12 +1,12 @@
 // Bugs that are planted on purpose, to show that each invariant of intentions can fail.
 
 import { DeniedCallers } from '../../../../network/intentions/denied-callers.ts';
+import type { KnownService } from '../../../../network/intentions/facts.ts';
 import { Gate } from '../../../../network/intentions/gate.ts';
 import { HostIntentions } from '../../../../network/intentions/host-intentions.ts';
 import { HostMemory } from '../../../../network/intentions/host-memory.ts';
 import { type Gathered, Knowledge, type LocalFacts } from '../../../../network/intentions/knowledge.ts';
 import { KnownServices } from '../../../../network/intentions/known-services.ts';
-import type { KnownService } from '../../../../network/intentions/make-plan.ts';
 import { ReportedGuards } from '../../../../network/intentions/reported-guards.ts';
 import type { Inside, Mutation } from '../../../harness/mutation.ts';
 import { intentionRules as rules } from './rules.ts';
