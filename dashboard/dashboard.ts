@@ -2,14 +2,11 @@
 // the streams. It follows both only while a page is open. `dashboard-routes.ts` puts it on a port.
 
 import type { ServerResponse } from 'node:http';
-import type { Access } from '../access/acl/access.ts';
-import type { Need } from '../access/acl/rights.ts';
 import { FairShare, type Holder } from '../common/runtime/limits/fair-share.ts';
 import type { TaskEnvironment } from '../common/runtime/tasks/task.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { Freshness } from '../registry/catalog/source.ts';
-import type { KeyAccess } from '../registry/kv/key-access.ts';
 import { JournalFollower } from '../registry/overview/journal-follower.ts';
 import { timelineOf } from '../registry/overview/past.ts';
 import type { Timeline } from '../registry/overview/rows.ts';
@@ -19,8 +16,8 @@ import type { Resolver } from '../registry/resolve/resolver.ts';
 import { UsageCache } from '../registry/usage/usage-cache.ts';
 import { Board, renewalMs } from './board.ts';
 import { type ClusterSource, ClusterWatch } from './cluster-watch.ts';
-import type { ActionAccess } from './instance-actions.ts';
 import type { Hello, SiteFacts } from './messages.ts';
+import type { PageCaller } from './page-caller.ts';
 import { type PageSource, PageStreams, pagesMax } from './page-streams.ts';
 import { siteFacts } from './site-facts.ts';
 import { DashboardUsage } from './usage/dashboard-usage.ts';
@@ -29,32 +26,6 @@ import { DashboardUsage } from './usage/dashboard-usage.ts';
 const electionMaxMs = 10_000;
 /** Counting the instances of zones looks at all of them. */
 const sitesPeriodMs = 1_000;
-
-/** What the client of a page may see and do. */
-export interface PageCaller extends KeyAccess, ActionAccess {
-  /** It has the rights of this process, so a route must ask `access` first. */
-  readonly service: Service;
-  readonly mayWrite: boolean;
-  /** For the journal: `somebody at 10.0.0.7`. */
-  readonly name: string;
-  /** For the limits of views and pages: the address, and then the token or user. */
-  readonly holder: Holder;
-  /** Who has signed in. */
-  readonly person?: string | undefined;
-  /** By the rules of this moment. */
-  access(): Access;
-  /** Throws an ApiError unless all needs are met. */
-  permit(...needs: readonly Need[]): void;
-  /** For what asks the cluster anyway: resolves when the rules are those of the cluster. */
-  whenCurrent(): Promise<void>;
-  /** Calls `review` whenever those may have changed, until the returned function is called. */
-  readonly onRightsChange?: (review: () => void) => () => void;
-  /**
-   * Rejects with the reason if it may no longer read the registry. For ports that do not learn when
-   * a right ends: an open page is asked about every few seconds.
-   */
-  readonly check?: () => Promise<void>;
-}
 
 /** The registry, as current as this process knows it. */
 export interface RegistryView {

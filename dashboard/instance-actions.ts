@@ -4,7 +4,6 @@
 
 import { registeredNames } from '../access/acl/sight.ts';
 import { prefixRange } from '../common/client/prefix-range.ts';
-import type { Call } from '../common/wire/api/call.ts';
 import { grantDiscoveryLease } from '../common/wire/api/discovery-lease.ts';
 import {
   type KeyValue,
@@ -13,7 +12,6 @@ import {
   type RequestOp,
   TxnRequest,
 } from '../common/wire/api/generated/messages.ts';
-import type { Service } from '../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import { createdAt, isUnchanged, put, remove } from '../common/wire/api/txn.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
@@ -34,8 +32,8 @@ import { noteOperation, withOptionalNote } from '../registry/records/journal/cha
 import { instanceKey, parseInstance, servicePrefix } from '../registry/records/layouts/key-layout.ts';
 import { heldKey, holdRecords } from '../registry/records/leases/held-record.ts';
 import { datacenterNamesRecord, datacenterRecords } from '../registry/records/routing/datacenter-record.ts';
-import type { PageCaller } from './dashboard.ts';
 import type { DrainState, ServiceDetails } from './messages.ts';
+import type { ActionAccess, PageCaller } from './page-caller.ts';
 import { toChangeInstance } from './page-needs.ts';
 
 export const instanceVerbs = ['remove', 'drain', 'resume'] as const;
@@ -55,11 +53,6 @@ export interface InstanceAction {
   readonly nowMs: number;
   /** Throws unless the client may write this key. */
   readonly permit?: (key: Buffer) => void;
-}
-
-export interface ActionAccess {
-  readonly service: Pick<Service, 'range' | 'txn' | 'leaseGrant'>;
-  call(): Call;
 }
 
 type Client = ActionAccess & Pick<PageCaller, 'access' | 'mayWrite' | 'permit'>;

@@ -13,7 +13,7 @@ import type { KeyRights } from '../registry/kv/key-access.ts';
 import { defaultPrefix } from '../registry/records/declaration.ts';
 import { entryName, scopeOf } from '../registry/records/key-owner.ts';
 import { kvRecords } from '../registry/records/kv/kv-records.ts';
-import type { PageCaller } from './dashboard.ts';
+import type { PageCaller } from './page-caller.ts';
 import { toChangeKey, toSeeAnyBelow, toSeeKey } from './page-needs.ts';
 
 export interface HostKeys {

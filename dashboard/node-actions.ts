@@ -17,8 +17,8 @@ import {
 import { noteOperation, withOptionalNote } from '../registry/records/journal/change-note.ts';
 import { nodeOfSlot } from '../registry/records/layouts/instance-slot.ts';
 import { agentReleases, leaseRecords } from '../registry/records/leases/lease-record.ts';
-import type { PageCaller } from './dashboard.ts';
 import type { NodeExtras } from './messages.ts';
+import type { PageCaller } from './page-caller.ts';
 import { toChangeInstance, toDrainNode } from './page-needs.ts';
 
 export interface NodeAction {

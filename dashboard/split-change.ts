@@ -13,7 +13,8 @@ import { rulesRecords, type ServiceRules } from '../registry/records/routing/ser
 import { asAnswered } from '../registry/resolve/selector.ts';
 import { withFallbackMark } from '../registry/resolve/split-parts.ts';
 import { splitRefusals } from '../registry/resolve/split-review.ts';
-import type { Dashboard, PageCaller } from './dashboard.ts';
+import type { Dashboard } from './dashboard.ts';
+import type { PageCaller } from './page-caller.ts';
 import { toChangeInstance } from './page-needs.ts';
 
 type View = Pick<Dashboard, 'hello' | 'registry'>;

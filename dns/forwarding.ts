@@ -10,8 +10,15 @@ import {
 } from '../common/config/forwarding-rules.ts';
 import { formatHostPort, type HostPort, isLoopback } from '../common/config/host-port.ts';
 import { UsageError } from '../common/runtime/role.ts';
-import type { DnsSettings } from './options.ts';
+import type { ListenAddress } from './listen/listeners.ts';
 import type { Zone } from './zone/zone.ts';
+
+/** Where the responder listens, and what it answers for. */
+interface Served {
+  readonly listen: readonly ListenAddress[];
+  readonly zone: Zone;
+  readonly recursors: readonly HostPort[];
+}
 
 export const forwarders = [
   'systemd-resolved-link',
@@ -28,7 +35,7 @@ const dnsPort = 53;
 /** resolv.conf(5): further ones are ignored. */
 const nameServersMax = 3;
 
-export function forwardingText(name: ForwarderName, settings: DnsSettings): string {
+export function forwardingText(name: ForwarderName, settings: Served): string {
   if (settings.listen.some(({ port }) => port === 0)) {
     throw new UsageError('--print-forwarding: --listen has port 0, so the port is not known yet');
   }
@@ -36,11 +43,11 @@ export function forwardingText(name: ForwarderName, settings: DnsSettings): stri
   return `${lines.join('\n')}\n`;
 }
 
-export function responderOf({ listen, zone }: DnsSettings): Responder {
+export function responderOf({ listen, zone }: Served): Responder {
   return { domains: domainsOf(zone, ''), addresses: addressesFor('local', listen) };
 }
 
-type Writer = (settings: DnsSettings, addresses: readonly HostPort[]) => readonly string[];
+type Writer = (settings: Served, addresses: readonly HostPort[]) => readonly string[];
 
 const writers: Readonly<Record<ForwarderName, Writer>> = {
   'systemd-resolved-link': (settings) => [

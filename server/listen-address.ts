@@ -5,7 +5,7 @@
 import { type ListenAddress, urlOf } from '../common/port/serve/client-port.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
 import type { ServerTls } from '../common/tls/server-tls.ts';
-import type { ListenUrl } from './options/server-config.ts';
+import type { ListenUrl } from './options/tls-config.ts';
 
 export function listenAddress(
   { secure, ...place }: ListenUrl,

@@ -7,13 +7,8 @@ import { runBounded } from '../common/runtime/tasks/run-bounded.ts';
 import { type CallOrder, callsRunningMax } from '../registry/publish/call-order.ts';
 import { parseKey } from '../registry/records/layouts/key-layout.ts';
 import { labelOfService } from '../registry/records/names/dns-label.ts';
+import type { WriteCounters } from './source.ts';
 import type { SyncedRecord } from './synced-records.ts';
-
-export interface WriteCounters {
-  /** Instances that were put or deleted. */
-  writes: number;
-  failures: number;
-}
 
 /** A service that the user may not write fails no pass, so it delays no other. Each audit tries it again. */
 export function additionsFirst(counters: WriteCounters): CallOrder {

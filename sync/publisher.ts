@@ -11,9 +11,9 @@ import { parseKey } from '../registry/records/layouts/key-layout.ts';
 import { taskProblems } from '../registry/records/nodes/problem-list.ts';
 import { copiedQueriesPrefix } from '../registry/records/routing/prepared-query.ts';
 import { syncHolder, syncStatusRecords } from '../registry/records/sync/sync-records.ts';
-import { additionsFirst, type WriteCounters } from './additions-first.ts';
+import { additionsFirst } from './additions-first.ts';
 import type { SyncInheritance } from './inheritance.ts';
-import type { Feed, FeedListener, Source } from './source.ts';
+import type { Feed, FeedListener, Source, WriteCounters } from './source.ts';
 import { WantedOrigins } from './wanted-origins.ts';
 
 /** The lease is renewed every 20 s, and the keys are audited once a minute, however long it lasts. */

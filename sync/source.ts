@@ -4,7 +4,12 @@
 import type { Service } from '../common/wire/api/generated/service.ts';
 import type { Instance } from '../registry/records/instances/instance.ts';
 import type { SyncStatus } from '../registry/records/sync/sync-records.ts';
-import type { WriteCounters } from './additions-first.ts';
+
+export interface WriteCounters {
+  /** Instances that were put or deleted. */
+  writes: number;
+  failures: number;
+}
 
 /** The publisher adds the rest. */
 export type SourceInstance = Omit<Instance, 'slot' | 'node' | 'origin' | 'since'>;

@@ -17,9 +17,9 @@ import type { Service } from '../common/wire/api/generated/service.ts';
 import { createdAt, eitherOr, putWith, remove } from '../common/wire/api/txn.ts';
 import { Election, type Term } from '../registry/keeper/election.ts';
 import { syncLeaderRecords } from '../registry/records/sync/sync-records.ts';
-import type { WriteCounters } from './additions-first.ts';
 import { readInheritance } from './inheritance.ts';
 import { Publisher, type PublisherOptions } from './publisher.ts';
+import type { WriteCounters } from './source.ts';
 import { SyncKeys } from './sync-keys.ts';
 
 /** After a crash, changes wait this long for the next copy. The answers stay meanwhile. */

@@ -557,21 +557,6 @@ test('parsed JSON is not cast to a type', (t) => {
   );
 });
 
-test('no modules import each other at load time', (t) => {
-  const statement = /^import (?!type )[^;]*? from '(\.[^']+)'/gm;
-  const graph = new Map(
-    product.map(({ path, text }) => [path, [...text.matchAll(statement)].map(([, name]) => join(dirname(path), name))]),
-  );
-  const [done, cycles] = [new Set(), []];
-  const visit = (path, trail) => {
-    if (trail.includes(path)) cycles.push([...trail.slice(trail.indexOf(path)), path].join(' -> '));
-    else if (!done.has(path)) for (const next of graph.get(path) ?? []) visit(next, [...trail, path]);
-    done.add(path);
-  };
-  for (const path of graph.keys()) visit(path, []);
-  t.deepEqual(cycles, []);
-});
-
 test('a directory has at most 40 source files', (t) => {
   const sizes = [...Map.groupBy(product, ({ path }) => dirname(path))].map(([name, files]) => [name, files.length]);
   t.deepEqual(

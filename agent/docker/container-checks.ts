@@ -4,7 +4,7 @@
 import { formatHostPort } from '../../common/config/host-port.ts';
 import type { CheckStatus } from '../../registry/records/instances/instance.ts';
 import { withoutUndefined } from '../definitions/consul-fields.ts';
-import type { ContainerHealth, HostBinding } from './inspected-container.ts';
+import type { ContainerHealth, HostBinding } from './container-parts.ts';
 
 export const checkTargets = ['http', 'https', 'tcp', 'grpc', 'ttl'] as const;
 

@@ -15,11 +15,12 @@ import type { GuardedContainer } from '../../network/intentions/callers.ts';
 import type { SourcedService } from '../definitions/definition-files.ts';
 import type { ContainerMemory } from './container-memory.ts';
 import { networkReader, withNetworks } from './container-networks.ts';
+import type { ContainerHealth } from './container-parts.ts';
 import { type ContainerRules, type ContainerServices, containerServices } from './container-services.ts';
 import { directAccessSubject, directAccessWarning } from './direct-access.ts';
 import { containerEvent, type Engine, listedIds } from './engine.ts';
 import { guardedContainers } from './guarded-container.ts';
-import { type ContainerHealth, type InspectedContainer, inspectedContainer } from './inspected-container.ts';
+import { type InspectedContainer, inspectedContainer } from './inspected-container.ts';
 
 /** Further containers are not registered. */
 const containersMax = 1000;

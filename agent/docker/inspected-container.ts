@@ -6,14 +6,8 @@ import * as v from 'valibot';
 import { canonicalAddress, parseNetwork } from '../../common/host/network.ts';
 import * as field from '../../common/records/fields.ts';
 import { isMapping } from '../../common/runtime/parsed-values.ts';
+import { type ContainerHealth, containerHealthSchema, hostBindingSchema } from './container-parts.ts';
 import { isPrivate } from './private-variables.ts';
-
-export const hostBindingSchema = v.object({
-  /** Empty or a wildcard for all addresses of the host. */
-  address: v.string(),
-  port: v.number(),
-});
-export type HostBinding = field.Value<typeof hostBindingSchema>;
 
 export const containerPortSchema = v.object({
   port: v.number(),
@@ -23,14 +17,6 @@ export const containerPortSchema = v.object({
   bindings: v.array(hostBindingSchema),
 });
 export type ContainerPort = field.Value<typeof containerPortSchema>;
-
-export const containerHealthSchema = v.object({
-  /** `starting`, `healthy` or `unhealthy`. */
-  status: v.string(),
-  /** Output of the last run; may be empty. */
-  output: v.string(),
-});
-export type ContainerHealth = field.Value<typeof containerHealthSchema>;
 
 export const containerNetworkSchema = v.object({
   name: v.string(),

@@ -1,8 +1,9 @@
 // What `doctor` says about this machine's resolver: whether it forwards our names, and whether its set-up harms
 // other programs. Pure.
 
-import { fallbackInUse, type Machine } from '../resolver/choice.ts';
+import { fallbackInUse } from '../resolver/choice.ts';
 import { isBypassed, vpnRepair } from '../resolver/dnsmasq-choice.ts';
+import type { Machine } from '../resolver/machine.ts';
 import { forwarderServers, isMarked, type PartName, parts } from '../resolver/parts.ts';
 import { type Finding, ok, warning } from './finding.ts';
 

@@ -8,7 +8,12 @@ import type { Intention } from '../../registry/records/intentions/intention.ts';
 import { listed } from '../format/columns.ts';
 import { firstLines } from '../format/first-lines.ts';
 import { guardOf } from './guard-state.ts';
-import type { AllowedCaller } from './input-checks.ts';
+
+export interface AllowedCaller {
+  readonly list: 'callers' | 'networks';
+  /** Its one spelling. */
+  readonly text: string;
+}
 
 /** The other entries by which a caller or network that is not listed passes nevertheless. */
 export function stillPassingNotes(

@@ -17,16 +17,10 @@ import { readServiceNames } from '../reads/registry-read.ts';
 import { listedReleases } from '../releases.ts';
 import { serviceNameOf, usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
-import { obstacleNotes } from './entry-notes.ts';
+import { type AllowedCaller, obstacleNotes } from './entry-notes.ts';
 import { readIntention } from './intention-record.ts';
 
 const suggestionsMax = 3;
-
-export interface AllowedCaller {
-  readonly list: 'callers' | 'networks';
-  /** Its one spelling. */
-  readonly text: string;
-}
 
 /** The label of the service. */
 export function serviceOf(args: readonly string[], verb: string): string {

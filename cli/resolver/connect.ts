@@ -8,8 +8,9 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { lasting, lastingHarm, observe } from '../../network/bystanders/bystanders.ts';
 import { scriptOf } from '../../network/virtual/setup-plan.ts';
 import type { SessionEnvironment } from '../session.ts';
-import { type Choice, choose, type Machine } from './choice.ts';
+import { choose } from './choice.ts';
 import { isBypassed } from './dnsmasq-choice.ts';
+import type { Choice, Machine } from './machine.ts';
 import {
   type Change,
   commandsOf,

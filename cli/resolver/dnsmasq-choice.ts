@@ -4,7 +4,7 @@
 import { dnsmasqRules, type Responder } from '../../common/config/forwarding-rules.ts';
 import { isLoopback } from '../../common/config/host-port.ts';
 import { serversIn, wordsOf } from '../../network/bystanders/resolv-conf.ts';
-import type { Choice, Machine, Refusal } from './choice.ts';
+import type { Choice, Machine, Refusal } from './machine.ts';
 import {
   connectionListing,
   dnsmasqHook,

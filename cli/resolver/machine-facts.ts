@@ -6,7 +6,7 @@ import { formatHostPort } from '../../common/config/host-port.ts';
 import { canonicalAddress } from '../../common/host/network.ts';
 import { runTool } from '../../common/host/run-tool.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
-import type { Machine, Resolved } from './choice.ts';
+import type { Machine, Resolved } from './machine.ts';
 import { type Files, partNames, parts } from './parts.ts';
 
 const resolvConf = '/etc/resolv.conf';

@@ -16,14 +16,7 @@ import { intentionRecords } from '../../registry/records/intentions/intention.ts
 import type { AclMode } from '../../registry/records/nodes/acl-report.ts';
 import { modeIn } from './acl-mode.ts';
 import type { KeyBudget } from './key-budget.ts';
-import { digestOf, isRestored, type Saved, savedState } from './key-rules.ts';
-
-export interface BackupKey {
-  readonly saved: Saved;
-  /** The position of its newest change among the rows of the file. */
-  readonly position: number;
-  readonly valueBytes: number;
-}
+import { type BackupKey, digestOf, isRestored, savedState } from './key-rules.ts';
 
 export interface BackupOptions {
   /** In latin1. */

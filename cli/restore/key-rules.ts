@@ -9,6 +9,13 @@ import { kvRecords } from '../../registry/records/kv/kv-records.ts';
 import type { KeyLayout } from '../../registry/records/layouts/key-layout.ts';
 import { kindOf, recordKinds } from '../../registry/records/record-kinds.ts';
 
+export interface BackupKey {
+  readonly saved: Saved;
+  /** The position of its newest change among the rows of the file. */
+  readonly position: number;
+  readonly valueBytes: number;
+}
+
 /**
  * Consul's clients give these flags to the keys of a semaphore (`SemaphoreFlagValue`). One of them
  * lists the holders, and has no session itself.

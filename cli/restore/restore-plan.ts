@@ -5,10 +5,10 @@ import { unless } from '../../common/wire/api/errors.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { isKeptRecord, purgedAmong } from '../../registry/kv/kept-records.ts';
 import { kvRecords, lockedKey, lockRecords } from '../../registry/records/kv/kv-records.ts';
-import type { BackupKey } from './backup-keys.ts';
 import { batches } from './batches.ts';
 import type { ClusterKeys } from './cluster-keys.ts';
 import type { KeyBudget } from './key-budget.ts';
+import type { BackupKey } from './key-rules.ts';
 import { decide, isRestored, type Write } from './key-rules.ts';
 
 export interface RestorePlan {

@@ -3,6 +3,7 @@
 
 import { isIPv4 } from 'node:net';
 import type { AddressFinding } from './find-address.ts';
+import type { InterfaceAddresses } from './host-network.ts';
 import { canonicalAddress, memberTest, parseNetwork } from './network.ts';
 
 export interface AddressSelector {
@@ -11,9 +12,6 @@ export interface AddressSelector {
   /** Only the presence of the interface tells it from a host name, so another start may read it otherwise. */
   readonly isGuess?: boolean;
 }
-
-/** The addresses of each active interface, by its name. */
-export type InterfaceAddresses = ReadonlyMap<string, readonly string[]>;
 
 export interface MachineNames {
   /** The host name and the node name. */

@@ -5,8 +5,10 @@ import { createSocket } from 'node:dgram';
 import { isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { attempt } from '../runtime/attempt.ts';
-import type { InterfaceAddresses } from './address-selector.ts';
 import { systemAddresses } from './system-lookup.ts';
+
+/** The addresses of each active interface, by its name. */
+export type InterfaceAddresses = ReadonlyMap<string, readonly string[]>;
 
 export interface HostNetwork {
   /**

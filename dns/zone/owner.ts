@@ -6,7 +6,7 @@ import type { AnswerRecord, ResourceRecord } from '../wire/record.ts';
 import type { AnswerRecords } from './answer.ts';
 import type { BootstrapNames } from './bootstrap.ts';
 import type { RegistryLookup } from './registry-lookup.ts';
-import type { VirtualLookup } from './virtual-owners.ts';
+import type { VirtualLookup } from './virtual-lookup.ts';
 import type { Zone } from './zone.ts';
 
 /** The known addresses of host names outside the zone (registry/resolve/host-addresses.ts). */

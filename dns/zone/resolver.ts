@@ -17,7 +17,7 @@ import { findOwner, isBootstrapName } from './owners.ts';
 import { RegistryLookup } from './registry-lookup.ts';
 import { isLoopback, reversedAddress, reverseOwner } from './reverse-owners.ts';
 import { octetsRecord, pointerRecord } from './service-records.ts';
-import { type AddressSource, VirtualLookup } from './virtual-owners.ts';
+import { type AddressSource, VirtualLookup } from './virtual-lookup.ts';
 import { negativeSoa, zoneOf } from './zone.ts';
 
 export interface ZoneView extends Pick<Sources, 'bootstrap' | 'hosts' | 'zone'> {

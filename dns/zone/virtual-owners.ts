@@ -8,66 +8,16 @@
 //   _proxy.virtual                the address at which `doctor` tests the way to the proxy
 
 import { testLabel } from '../../network/virtual/machine-setup.ts';
-import type { VirtualAddresses } from '../../network/virtual/virtual-addresses.ts';
-import type { VirtualName } from '../../network/virtual/virtual-name.ts';
-import type { Selection } from '../../registry/catalog/selection.ts';
 import { dnsLabel } from '../../registry/records/names/dns-label.ts';
 import { isTemplate } from '../../registry/records/routing/prepared-query.ts';
 import { byId, byTag } from '../../registry/resolve/selector.ts';
 import type { Name } from '../wire/name.ts';
-import { ExtendedError, Rcode, RecordType } from '../wire/protocol.ts';
-import type { Refusal } from './answer.ts';
+import { RecordType } from '../wire/protocol.ts';
 import { bare, emptyOwner, type Owner, owner, type Sources } from './owner.ts';
 import { queryOwner } from './query-owners.ts';
 import { instanceOwner, serviceOwner } from './service-owners.ts';
 import { addressRecord } from './service-records.ts';
-
-/** What the responder needs of `VirtualAddresses`. */
-export type AddressSource = Pick<VirtualAddresses, 'addressOf' | 'admits' | 'allocate' | 'setup'>;
-
-interface Meaning {
-  readonly name: VirtualName;
-  readonly selection: Selection;
-  readonly isOfTemplate?: boolean;
-}
-
-/** The virtual addresses for one query. */
-export class VirtualLookup {
-  /** Set if the query gets this instead of an answer. */
-  refusal: Refusal | undefined;
-  readonly #addresses: AddressSource;
-  readonly #client: string;
-  readonly #isLook: boolean;
-
-  /** `isLook`: the query comes from the dashboard, which neither takes an address nor keeps one in use. */
-  constructor(addresses: AddressSource, client: string, isLook: boolean) {
-    this.#addresses = addresses;
-    this.#client = client;
-    this.#isLook = isLook;
-  }
-
-  get testAddress(): string | undefined {
-    return this.#addresses.setup?.range.testAddress;
-  }
-
-  /** Another machine has another table, in which the same address may be another service. */
-  admits(mayWait: boolean): boolean {
-    const admitted = this.#addresses.admits(this.#client, mayWait);
-    if (admitted === true) return true;
-    const refusal = { rcode: Rcode.REFUSED, extendedError: ExtendedError.PROHIBITED };
-    this.refusal ??= admitted === false ? refusal : { ...refusal, until: admitted };
-    return false;
-  }
-
-  /** Undefined if the name has none yet. */
-  addressOf({ isOfTemplate = false, name }: Meaning, mayWait: boolean): string | undefined {
-    const address = this.#addresses.addressOf(name, !this.#isLook);
-    if (address !== undefined || this.#isLook || this.refusal !== undefined) return address;
-    const refusal = { rcode: Rcode.SERVFAIL, extendedError: ExtendedError.NOT_READY };
-    this.refusal = mayWait ? { ...refusal, until: this.#addresses.allocate(name, { isOfTemplate }) } : refusal;
-    return undefined;
-  }
-}
+import type { Meaning } from './virtual-lookup.ts';
 
 /** `labels` are the labels above `virtual`. The answers depend on the client, so none is cached. */
 export function virtualOwner(sources: Sources, name: Name, labels: readonly string[]): Owner | undefined {

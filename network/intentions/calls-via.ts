@@ -1,7 +1,7 @@
 // What `--calls-via` means on one machine (rules 14 and 15 of DESIGN.md). Pure.
 
-import { type InterfaceAddresses, interfaceName, interfaceNameRule } from '../../common/host/address-selector.ts';
-import { guestBridge } from '../../common/host/host-network.ts';
+import { interfaceName, interfaceNameRule } from '../../common/host/address-selector.ts';
+import { guestBridge, type InterfaceAddresses } from '../../common/host/host-network.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import { quoted } from '../../registry/records/names/dns-label.ts';
 import { distinct } from './callers.ts';

@@ -3,7 +3,7 @@
 import { type Endpoint, noNode } from '../../registry/records/intentions/guard-records.ts';
 import { distinct, type Gap, type GuardedContainer } from './callers.ts';
 import { ignoredViaGap } from './calls-via.ts';
-import type { KnownEndpoint, KnownService, MachineFacts } from './make-plan.ts';
+import type { KnownEndpoint, KnownService, MachineFacts } from './facts.ts';
 import { tokenOf } from './plan.ts';
 import { type Claim, type Holders, type Offer, offerText } from './port-claims.ts';
 import { ownAddressTest } from './verdict.ts';

@@ -11,7 +11,7 @@ import type { DeniedCaller } from '../../registry/records/intentions/guard-recor
 import type { StoredIntention } from '../../registry/records/intentions/intention.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { programsOf } from './callers.ts';
-import type { MachineFacts } from './make-plan.ts';
+import type { MachineFacts } from './facts.ts';
 import type { FirewallRule, Plan, Sender } from './plan.ts';
 import { Verdicts } from './verdict.ts';
 

@@ -1,24 +1,16 @@
-// What a host tells the cluster and its operators about intentions. Pure.
-
-import { memberTest } from '../../common/host/network.ts';
 import {
-  type CallerObstacle,
   type CallerRecord,
   type Confirmation,
   callerKey,
   type GuardReport,
   standbyValue,
 } from '../../registry/records/intentions/guard-records.ts';
-import type { Intention } from '../../registry/records/intentions/intention.ts';
-import { quoted } from '../../registry/records/names/dns-label.ts';
-import { distinct, type GuardedContainer, programsOf, type ResolvedCaller } from './callers.ts';
+import { distinct, type GuardedContainer } from './callers.ts';
+import type { MachineFacts } from './facts.ts';
 import type { Applied } from './host-memory.ts';
 import type { Gathered } from './knowledge.ts';
-import type { MachineFacts } from './make-plan.ts';
 import type { WantedRecord } from './own-records.ts';
 import { cannotClose, tokenOf } from './plan.ts';
-
-const obstaclesMax = 100;
 
 /** Places and filters follow from the plan that the kernel has, not from the one that it should have. */
 export function recordsOf(
@@ -54,42 +46,6 @@ export function confirmationsOf(
     const { callersRevision = 0, revision = 0 } = last.find(({ service }) => service === it.service) ?? {};
     return { ...it, revision, callersRevision, obstacle: `its guard ${cannotClose}` };
   });
-}
-
-/** Rules 4 and 5 of DESIGN.md. */
-export function callerObstacles(
-  machine: Pick<MachineFacts, 'callers' | 'lacked' | 'published' | 'via'>,
-  settings: readonly ResolvedCaller[],
-  containers: readonly GuardedContainer[],
-  intentions: readonly Intention[],
-): CallerObstacle[] {
-  const allowing = (caller: string): Intention[] => intentions.filter(({ callers }) => callers.includes(caller));
-  const ofUsers = settings.flatMap(({ absentUser, name: caller }): CallerObstacle[] => {
-    const text = `the user ${quoted(absentUser ?? '')} does not exist`;
-    const advice = 'the caller works as soon as that user exists; if the name is wrong, correct --callers';
-    return absentUser === undefined ? [] : [{ caller, text, advice }];
-  });
-  const isUnset = (caller: string): boolean => !settings.some(({ name }) => name === caller);
-  const ofContainers = containers.flatMap(({ refusedCallers: { container = '', names = [] } = {} }) =>
-    names.filter(isUnset).map((caller) => ({
-      caller,
-      isIdle: allowing(caller).every((it) => programsOf(machine, it, machine.published).users === undefined),
-      text: `the container ${container} is not this caller, because it is rootless or has no address of its own`,
-      advice: `add ${caller}=USER to --callers, for the Unix user who runs it, or let root run it in a bridge network`,
-    })),
-  );
-  // While a VPN is down, its address must not be allowed instead.
-  const lacked = machine.via?.problem === undefined ? (machine.lacked ?? []) : [];
-  const ofAddresses = lacked.flatMap((address) =>
-    machine.callers
-      .filter(({ name }) => allowing(name).some(({ networks }) => !memberTest(networks)(address)))
-      .map(({ name: caller }) => ({
-        caller,
-        text: `calls from ${address} are not admitted, because the machine does not have this advertised address`,
-        advice: `correct --advertise; if NAT gives it to this machine alone, run "rollcall intention allow ${address} SERVICE", which admits all its programs`,
-      })),
-  );
-  return [...ofUsers, ...ofAddresses, ...ofContainers.sort((a, b) => +a.isIdle - +b.isIdle)].slice(0, obstaclesMax);
 }
 
 export function problemsOf(

@@ -1,11 +1,12 @@
 // Owns everything that a host knows for its plan, and gathers it from the registry, the agent and the
 // machine. Whatever cannot be read now keeps its last value, also from the last process.
 
-import { canonicalAddress } from '../../common/host/network.ts';
+import { canonicalAddress, memberTest } from '../../common/host/network.ts';
 import type { CallerObstacle } from '../../registry/records/intentions/guard-records.ts';
-import type { StoredIntention } from '../../registry/records/intentions/intention.ts';
+import type { Intention, StoredIntention } from '../../registry/records/intentions/intention.ts';
 import { entriesOf, weakeningText } from '../../registry/records/intentions/intention-change.ts';
 import type { IntentionTable } from '../../registry/records/intentions/intention-table.ts';
+import { quoted } from '../../registry/records/names/dns-label.ts';
 import {
   type DepartedCaller,
   declaredCallers,
@@ -13,15 +14,16 @@ import {
   departedKeptMs,
   distinct,
   type GuardedContainer,
+  programsOf,
+  type ResolvedCaller,
   underPlainNames,
 } from './callers.ts';
 import { callsViaOf } from './calls-via.ts';
+import type { KnownEndpoint, KnownService, MachineFacts } from './facts.ts';
 import type { Reads } from './footing.ts';
 import { containerGaps, isHeldElsewhere } from './gaps.ts';
-import { callerObstacles } from './host-records.ts';
 import { type Circumstances, KnownServices } from './known-services.ts';
 import type { Listener } from './listeners.ts';
-import type { KnownEndpoint, KnownService, MachineFacts } from './make-plan.ts';
 import { type GuardStatus, sshPort } from './plan.ts';
 import { type Claim, hasExpired, nextClaims, type Offer } from './port-claims.ts';
 import { PortOwners } from './port-owners.ts';
@@ -319,3 +321,41 @@ export function nextWeakened(last: readonly Weakened[], read: IntentionsRead, no
     nowMs >= untilMs || (read.after.get(service)?.mode === 'enforce' && read.after.get(service)!.revision !== revision);
   return [...last.filter((it) => !isOver(it)), ...found];
 }
+
+/** Rules 4 and 5 of DESIGN.md. */
+export function callerObstacles(
+  machine: Pick<MachineFacts, 'callers' | 'lacked' | 'published' | 'via'>,
+  settings: readonly ResolvedCaller[],
+  containers: readonly GuardedContainer[],
+  intentions: readonly Intention[],
+): CallerObstacle[] {
+  const allowing = (caller: string): Intention[] => intentions.filter(({ callers }) => callers.includes(caller));
+  const ofUsers = settings.flatMap(({ absentUser, name: caller }): CallerObstacle[] => {
+    const text = `the user ${quoted(absentUser ?? '')} does not exist`;
+    const advice = 'the caller works as soon as that user exists; if the name is wrong, correct --callers';
+    return absentUser === undefined ? [] : [{ caller, text, advice }];
+  });
+  const isUnset = (caller: string): boolean => !settings.some(({ name }) => name === caller);
+  const ofContainers = containers.flatMap(({ refusedCallers: { container = '', names = [] } = {} }) =>
+    names.filter(isUnset).map((caller) => ({
+      caller,
+      isIdle: allowing(caller).every((it) => programsOf(machine, it, machine.published).users === undefined),
+      text: `the container ${container} is not this caller, because it is rootless or has no address of its own`,
+      advice: `add ${caller}=USER to --callers, for the Unix user who runs it, or let root run it in a bridge network`,
+    })),
+  );
+  // While a VPN is down, its address must not be allowed instead.
+  const lacked = machine.via?.problem === undefined ? (machine.lacked ?? []) : [];
+  const ofAddresses = lacked.flatMap((address) =>
+    machine.callers
+      .filter(({ name }) => allowing(name).some(({ networks }) => !memberTest(networks)(address)))
+      .map(({ name: caller }) => ({
+        caller,
+        text: `calls from ${address} are not admitted, because the machine does not have this advertised address`,
+        advice: `correct --advertise; if NAT gives it to this machine alone, run "rollcall intention allow ${address} SERVICE", which admits all its programs`,
+      })),
+  );
+  return [...ofUsers, ...ofAddresses, ...ofContainers.sort((a, b) => +a.isIdle - +b.isIdle)].slice(0, obstaclesMax);
+}
+
+const obstaclesMax = 100;

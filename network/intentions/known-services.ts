@@ -15,9 +15,9 @@ import {
 } from '../../registry/records/intentions/guard-records.ts';
 import type { StoredIntention } from '../../registry/records/intentions/intention.ts';
 import { allowedIn } from './callers.ts';
+import type { KnownCaller, KnownEndpoint, KnownService, MachineFacts } from './facts.ts';
 import type { View } from './footing.ts';
 import { heldTest } from './gaps.ts';
-import type { KnownCaller, KnownEndpoint, KnownService, MachineFacts } from './make-plan.ts';
 import { endpointText, ruleId } from './plan.ts';
 import { hasExpired, offerText } from './port-claims.ts';
 

@@ -3,7 +3,7 @@
 import { createSocket } from 'node:dgram';
 import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
-import type { InterfaceAddresses } from '../../common/host/address-selector.ts';
+import type { InterfaceAddresses } from '../../common/host/host-network.ts';
 import { guestBridge } from '../../common/host/host-network.ts';
 import { kernelChanges } from '../../common/host/kernel-changes.ts';
 import { netlinkChannels } from '../../common/host/netlink.ts';

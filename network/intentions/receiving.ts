@@ -3,9 +3,9 @@
 import { memberTest } from '../../common/host/network.ts';
 import { type Endpoint, endpointKey, isAdmittedAt } from '../../registry/records/intentions/guard-records.ts';
 import { distinct, programsOf } from './callers.ts';
+import type { KnownCaller, KnownService, MachineFacts } from './facts.ts';
 import { gapsOf, heldTest } from './gaps.ts';
 import { ownerAt } from './listeners.ts';
-import type { KnownCaller, KnownService, MachineFacts } from './make-plan.ts';
 import {
   distinctEndpoints,
   endpointText,

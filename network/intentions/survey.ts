@@ -4,7 +4,7 @@
 
 import { isIPv4 } from 'node:net';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import type { InterfaceAddresses } from '../../common/host/address-selector.ts';
+import type { InterfaceAddresses } from '../../common/host/host-network.ts';
 import { canonicalAddress, memberTest } from '../../common/host/network.ts';
 import { withDeadline } from '../../common/runtime/at-most.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';

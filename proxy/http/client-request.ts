@@ -13,7 +13,7 @@ import type { SocketWriter } from '../sockets/socket-writer.ts';
 import type { SavedTunnel } from '../tunnel/tunnel.ts';
 import type { MessageError, RawHeaders } from './header-fields.ts';
 import type { ReaderPosition } from './message-reader.ts';
-import type { RequestHead } from './request-fields.ts';
+import type { RequestHead } from './request-head.ts';
 import type { ResponseHead } from './response-head.ts';
 import type { UpstreamConnection } from './upstream-connection.ts';
 

@@ -15,7 +15,7 @@ import { itemsOf, type MessageError } from './header-fields.ts';
 import type { HttpContext } from './http-context.ts';
 import { Outcome } from './outcome.ts';
 import { badRequest, type Refusal, refusalOfMessage, refusalText } from './refusal.ts';
-import type { RequestHead } from './request-fields.ts';
+import type { RequestHead } from './request-head.ts';
 import { parseAuthority, parseTarget, type RequestTarget } from './request-target.ts';
 
 /** More proxies than this are a loop. A second passage is none: one proxy serves all callers on its host. */

@@ -6,9 +6,21 @@ import type { SocketWriter } from '../sockets/socket-writer.ts';
 import type { ClientRequest, Peer, RequestListener } from './client-request.ts';
 import { linesOf } from './field-lines.ts';
 import type { RawHeaders } from './header-fields.ts';
-import type { Http1Connection } from './http1-connection.ts';
-import type { RequestHead } from './request-fields.ts';
+import type { RequestHead } from './request-head.ts';
 import type { ResponseHead } from './response-head.ts';
+import type { TurnWrites } from './turn-writes.ts';
+
+/** The connection on which the request has arrived. */
+interface RequestOwner {
+  readonly peer: Peer;
+  readonly writer: SocketWriter;
+  readonly writes: TurnWrites;
+  readonly isDismissed: boolean;
+  pause(): void;
+  resume(): void;
+  released(): void;
+  takeOver(): SocketWriter;
+}
 
 export class Http1Request implements ClientRequest {
   readonly head: RequestHead;
@@ -21,10 +33,10 @@ export class Http1Request implements ClientRequest {
   isReleased = false;
   /** Whether another request may follow. */
   isPersistent: boolean;
-  readonly #owner: Http1Connection;
+  readonly #owner: RequestOwner;
   #isContinued = false;
 
-  constructor(owner: Http1Connection, head: RequestHead) {
+  constructor(owner: RequestOwner, head: RequestHead) {
     this.#owner = owner;
     this.head = head;
     this.peer = owner.peer;

@@ -11,7 +11,8 @@ import { ClientBytes } from '../sockets/client-bytes.ts';
 import type { ClientRequest, Peer, RequestListener } from './client-request.ts';
 import { linesOf, splitLines } from './field-lines.ts';
 import { forwardedTrailers, type RawHeaders } from './header-fields.ts';
-import { type RequestHead, readRequestHead } from './request-fields.ts';
+import { readRequestHead } from './request-fields.ts';
+import type { RequestHead } from './request-head.ts';
 import type { ResponseHead } from './response-head.ts';
 
 const noBytes: Buffer = Buffer.alloc(0);

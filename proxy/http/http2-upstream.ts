@@ -2,7 +2,8 @@
 
 import { type LinkState, lossMsMax } from '../../common/port/listener/kernel-tcp.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { type ConnectionEvents, Http2Connection } from '../../common/wire/http2/connection.ts';
+import { Http2Connection } from '../../common/wire/http2/connection.ts';
+import type { ConnectionEvents } from '../../common/wire/http2/connection-events.ts';
 import { encodeSettings } from '../../common/wire/http2/frame.ts';
 import type { HeaderField } from '../../common/wire/http2/header-field.ts';
 import type { RequestHead } from '../../common/wire/http2/header-rules.ts';

@@ -6,7 +6,8 @@ import { none } from '../sockets/short-lists.ts';
 import { type FieldLines, linesOf } from './field-lines.ts';
 import { forwardedTrailers, MessageError, type RawHeaders, trimmed } from './header-fields.ts';
 import { Llhttp, type LlhttpError, type LlhttpHead, type LlhttpListener } from './llhttp.ts';
-import { type RequestHead, readRequestHead } from './request-fields.ts';
+import { readRequestHead } from './request-fields.ts';
+import type { RequestHead } from './request-head.ts';
 
 /** Of the target, names and values in a head, and again in the trailers. */
 const textBytesMax = 64 * 1024;

@@ -3,7 +3,7 @@
 // programs read differently lets a client reach what it may not (RFC 9112 sections 3.2 and 11.2).
 // Pure.
 
-import type { RequestHead } from './request-fields.ts';
+import type { RequestHead } from './request-head.ts';
 
 export interface Authority {
   /** As the client wrote it: `Web.service.rollcall.internal:8080`. */

@@ -4,7 +4,7 @@
 import { type FieldLines, KnownFields, linesWhere } from './field-lines.ts';
 import { isConnectionField, itemsOf, joined, MessageError, parseLength } from './header-fields.ts';
 import type { Framing, RawResponseHead } from './message-reader.ts';
-import type { RequestHead } from './request-fields.ts';
+import type { RequestHead } from './request-head.ts';
 
 export interface ResponseHead {
   readonly status: number;

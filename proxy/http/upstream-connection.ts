@@ -17,7 +17,7 @@ import {
   type RawResponseHead,
   type ReaderPosition,
 } from './message-reader.ts';
-import type { RequestHead } from './request-fields.ts';
+import type { RequestHead } from './request-head.ts';
 import { type ResponseHead, readResponseHead } from './response-head.ts';
 import type { TurnWrites } from './turn-writes.ts';
 

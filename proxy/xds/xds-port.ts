@@ -4,7 +4,8 @@ import type { HostPort } from '../../common/config/host-port.ts';
 import { type HttpAcceptor, type ListenAddress, listen } from '../../common/port/serve/client-port.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Method } from '../../common/wire/api/method.ts';
-import { createGrpcServer, type StreamHandler } from '../../common/wire/grpc/server.ts';
+import type { StreamHandler } from '../../common/wire/grpc/route.ts';
+import { createGrpcServer } from '../../common/wire/grpc/server.ts';
 import * as m from './generated/messages.ts';
 import { streamsMax, XdsServer, type XdsServerOptions } from './xds-server.ts';
 

@@ -20,13 +20,15 @@ import { realDisk } from '../../common/runtime/disk/real-disk.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
 import { parseJson } from '../../common/runtime/json-in.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
+import type { Catalog } from '../catalog/catalog.ts';
 import type { RegistryValues } from '../catalog/registry-options.ts';
 import type { RestoredRegistry } from '../catalog/restored-registry.ts';
 import type { RoutingRow } from '../catalog/routing-table.ts';
 import type { CatalogEntry } from '../catalog/stored-entries.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
 import { type CopyHeader, copyFormats, copyHeaderSchema, formatEntry, parseEntry } from './copy-format.ts';
-import type { Datacenter } from './datacenter.ts';
+import type { Coverage } from './coverage.ts';
+import type { Subscriptions } from './subscriptions.ts';
 
 /** The pause between two saves grows with the copy, so that it takes a small part of the time. */
 const pauseMinMs = 10_000;
@@ -81,10 +83,14 @@ export interface Legacy {
   readonly routing: readonly RoutingRow[];
 }
 
-type FollowedRegistry = Pick<
-  Datacenter,
-  'catalog' | 'coverage' | 'isLoading' | 'lostForMs' | 'ageMs' | 'subscriptions'
->;
+interface FollowedRegistry {
+  readonly catalog: Catalog;
+  readonly coverage: Coverage;
+  readonly subscriptions: Subscriptions;
+  readonly isLoading: boolean;
+  readonly lostForMs: number;
+  ageMs(): number;
+}
 
 /** Never rejects. Undefined if no copy is wanted, or a newer release has saved one. */
 export async function openRegistryCopy(

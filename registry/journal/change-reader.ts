@@ -31,7 +31,7 @@ import { failedPrefix } from '../records/leases/failed-records.ts';
 import { type HeldRecord, heldPrefix, holdRecords, keyOfHeld } from '../records/leases/held-record.ts';
 import { holderText, type LeaseRecord, leaseRecords } from '../records/leases/lease-record.ts';
 import { failedNodeRecords } from '../records/nodes/node.ts';
-import { narrowed } from './change-times.ts';
+import { type ChangeTime, narrowed } from './change-times.ts';
 import { rulesFacts } from './rules-entry.ts';
 import { tagsFacts } from './tags-entry.ts';
 
@@ -42,12 +42,6 @@ const endedLeasesMax = 1_000;
 const clockToleranceMs = 2_000;
 /** The keys of a removed host are deleted within this time. */
 const removalMs = 60_000;
-
-/** When the changes happened: at one moment, or at an unknown one between two. */
-export interface ChangeTime {
-  readonly firstMs: number;
-  readonly atMs: number;
-}
 
 /** The parts of a range that contains `registry/`, without the lists that no entry is made from. */
 export function withoutLists({ key, rangeEnd }: KeyRange, prefix: string = defaultPrefix): readonly KeyRange[] {

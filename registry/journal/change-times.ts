@@ -3,7 +3,12 @@
 // happened between the moment at which it lost touch and now.
 
 import type { Clock } from '../../common/runtime/clock.ts';
-import type { ChangeTime } from './change-reader.ts';
+
+/** When the changes happened: at one moment, or at an unknown one between two. */
+export interface ChangeTime {
+  readonly firstMs: number;
+  readonly atMs: number;
+}
 
 /** A shorter absence is not worth mentioning. */
 const gapMinMs = 10_000;

@@ -11,7 +11,7 @@ import { type JournalEntry, journalEntry, recordedState, subjectOf } from '../re
 import { parseKey, rollcallLayout } from '../records/layouts/key-layout.ts';
 import { keyOfHeld } from '../records/leases/held-record.ts';
 import type { Node } from '../records/nodes/node.ts';
-import type { ChangeTime } from './change-reader.ts';
+import type { ChangeTime } from './change-times.ts';
 import { narrowed } from './change-times.ts';
 import { lastEntries } from './journal-queries.ts';
 

@@ -6,7 +6,7 @@ import { copyOfEvent } from '../../common/client/watch/event-copy.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { Fifo } from '../../common/runtime/fifo.ts';
 import type { Event } from '../../common/wire/api/generated/messages.ts';
-import type { ChangeTime } from './change-reader.ts';
+import type { ChangeTime } from './change-times.ts';
 
 const shareOfTime = 0.1;
 /** After a quiet time, this much reading is not delayed. */

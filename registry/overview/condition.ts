@@ -2,7 +2,6 @@
 // the overview, and nothing is called "ok" that is not. Server and page use it.
 
 import { type InstanceState, stateOfLetter } from './instance-state.ts';
-import type { ServiceRow } from './rows.ts';
 
 /**
  * From worst to best. `down`: no instance is answered, and nobody wanted that. `errors`: an
@@ -49,8 +48,17 @@ export function conditionOf(letters: string, answered = 0): Condition {
   return has('p') || answered > 0 ? 'ok' : 'paused';
 }
 
+/** Of a `ServiceRow`. */
+interface RowFacts {
+  readonly states: string;
+  readonly answered: number;
+  readonly errors?: unknown;
+  readonly flapsSince?: number;
+  readonly vacantSince?: number;
+}
+
 /** Also counts what the states of the instances do not show: callers, the errors of proxies, and flapping. */
-export function conditionOfRow({ answered, errors, flapsSince, states, vacantSince }: ServiceRow): Condition {
+export function conditionOfRow({ answered, errors, flapsSince, states, vacantSince }: RowFacts): Condition {
   if (vacantSince !== undefined) return 'down';
   if (errors !== undefined) return 'errors';
   const condition = conditionOf(states, answered);

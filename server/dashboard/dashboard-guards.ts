@@ -13,7 +13,7 @@ import type { Guard, Guards } from '../../common/port/routes/routes.ts';
 import { addressOf } from '../../common/wire/api/caller-path.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
-import type { PageCaller } from '../../dashboard/dashboard.ts';
+import type { PageCaller } from '../../dashboard/page-caller.ts';
 import type { AuditOptions } from '../audit/audited-service.ts';
 import type { UserRanges } from '../auth/user-ranges.ts';
 import { keyBytes } from '../mvcc/key-range.ts';

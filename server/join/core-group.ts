@@ -10,7 +10,7 @@ import { joinPaths } from '../../access/trust/join-routes.ts';
 import type { JoinToken } from '../../access/trust/join-token.ts';
 import { pemOf } from '../../access/trust/machine-files.ts';
 import { sleep } from '../../common/runtime/wait.ts';
-import type { ListenUrl } from '../options/server-config.ts';
+import type { ListenUrl } from '../options/tls-config.ts';
 import type { GivenAuthority } from './first-secrets.ts';
 import { type WaitingCertificate, whileWaiting } from './waiting-port.ts';
 

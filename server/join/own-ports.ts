@@ -7,7 +7,7 @@ import { withDeadline } from '../../common/runtime/at-most.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { startsTls } from '../../common/tls/tls-acceptor.ts';
-import type { ListenUrl } from '../options/server-config.ts';
+import type { ListenUrl } from '../options/tls-config.ts';
 
 /**
  * Listens for a while, and resolves with the address of the first caller that begins a TLS

@@ -6,7 +6,7 @@ import { joinPaths, type WaitingBody } from '../../access/trust/join-routes.ts';
 import { listenFailure } from '../../common/port/listener/listen-failure.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { protocolOptions } from '../../common/tls/protocol.ts';
-import type { ListenUrl } from '../options/server-config.ts';
+import type { ListenUrl } from '../options/tls-config.ts';
 
 const connectionsMax = 256;
 const idleMsMax = 5_000;

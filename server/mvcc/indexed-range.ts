@@ -20,11 +20,10 @@ import {
   writeVarint64,
 } from '../../common/wire/protobuf/wire.ts';
 import { keyBytes, keyRange } from './key-range.ts';
-import type { KeyRecord } from './key-record.ts';
+import type { KeyRecord, Slab } from './key-record.ts';
 import { sliceLimits } from './kv-slice.ts';
 import { checkReadRevision } from './mvcc-reader.ts';
 import type { MvccStore } from './mvcc-store.ts';
-import type { Slab } from './value-cache.ts';
 
 /** Field numbers and wire types of RangeResponse and KeyValue. */
 const tag = { header: 0x0a, kvs: 0x12, count: 0x20 };

@@ -10,8 +10,6 @@
 //                                   etcd-io/etcd#19179)
 //   compact(6) keeps 7 9t          compact(10) keeps nothing: the record leaves the index
 
-import type { Slab } from './value-cache.ts';
-
 /** Position of a change: store revision, and position within its transaction. */
 export interface RevisionRef {
   readonly main: number;
@@ -158,5 +156,26 @@ export class KeyRecord {
     if (this.modRevision < from) return;
     for (let i = this.#changesUpTo(from - 1); i < (this.#history?.length ?? 0) >> 1; i++) yield this.#change(i);
     yield { main: this.modRevision, sub: this.modSub, tombstone: this.version === 0 };
+  }
+}
+
+/** A block of memory that holds values. */
+export class Slab {
+  readonly bytes: Buffer;
+  /** Includes overhead, like `used` and `live`. */
+  readonly capacity: number;
+  readonly records: KeyRecord[] = [];
+  end = 0;
+  used = 0;
+  /** Bytes of values that are still the newest of their key. */
+  live = 0;
+
+  constructor(bytes: Buffer, capacity: number) {
+    this.bytes = bytes;
+    this.capacity = capacity;
+  }
+
+  view(offset: number, length: number): Buffer {
+    return this.bytes.subarray(offset, offset + length);
   }
 }

@@ -8,12 +8,12 @@ import { encodeMetaKey, encodeSafeU64 } from '../storage/keys.ts';
 import type { RowStore } from '../storage/row-store.ts';
 import { IndexPages } from './index-pages.ts';
 import type { KeyRange } from './key-range.ts';
-import type { KeyRecord, RevisionRef } from './key-record.ts';
+import type { KeyRecord, RevisionRef, Slab } from './key-record.ts';
 import { LogicalSize, rowKeyBytes } from './logical-size.ts';
 import { PageCounts } from './page-counts.ts';
 import { decodeRow, encodePutRow, encodeTombstoneRow } from './revision-row.ts';
 import { SortedKeys } from './sorted-keys.ts';
-import { type Slab, ValueCache } from './value-cache.ts';
+import { ValueCache } from './value-cache.ts';
 
 export const currentRevisionKey = encodeMetaKey('currentRevision');
 export const compactRevisionKey = encodeMetaKey('compactRevision');

@@ -11,6 +11,7 @@
 // they are needed again.
 
 import type { KeyRecord } from './key-record.ts';
+import { Slab } from './key-record.ts';
 
 const slabBytesMax = 1024 * 1024;
 /**
@@ -41,27 +42,6 @@ const emptiedBelow = 7 / 8;
  * that it ends.
  */
 const kindRounds = 16;
-
-/** A block of memory that holds values. */
-export class Slab {
-  readonly bytes: Buffer;
-  /** Includes overhead, like `used` and `live`. */
-  readonly capacity: number;
-  readonly records: KeyRecord[] = [];
-  end = 0;
-  used = 0;
-  /** Bytes of values that are still the newest of their key. */
-  live = 0;
-
-  constructor(bytes: Buffer, capacity: number) {
-    this.bytes = bytes;
-    this.capacity = capacity;
-  }
-
-  view(offset: number, length: number): Buffer {
-    return this.bytes.subarray(offset, offset + length);
-  }
-}
 
 /** Holds the empty values: they take no space and are never evicted. */
 const emptySlab = new Slab(Buffer.alloc(0), 0);

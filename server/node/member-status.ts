@@ -5,7 +5,13 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { type Member, StatusRequest, StatusResponse } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { decode, encode } from '../../common/wire/protobuf/codec.ts';
-import type { CoreNode } from './core-node.ts';
+import type { Replica } from '../replica/replica.ts';
+
+interface Asker {
+  readonly identity: { readonly memberId: bigint };
+  readonly replica: Replica;
+  readonly service: Service;
+}
 
 export const statusQuestionName = 'status';
 
@@ -16,7 +22,7 @@ export async function statusAnswer(service: Pick<Service, 'status'>): Promise<Bu
 }
 
 /** Rejects if the member does not answer in time. */
-export async function statusOf({ identity, replica, service }: CoreNode, { id }: Member): Promise<StatusResponse> {
+export async function statusOf({ identity, replica, service }: Asker, { id }: Member): Promise<StatusResponse> {
   if (id === identity.memberId) return service.status(StatusRequest.create(), outgoingCall());
   const answer = await replica.askMember(id, statusQuestionName, nothing).catch(() => {
     // The error is about the question, not about the member.

@@ -5,16 +5,15 @@ import type { ProxyMode } from '../../common/port/serve/proxy-mode.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { type BootstrapSource, bootstrapConfig } from '../bootstrap/bootstrap-source.ts';
 import { type DiscoveryClientConfig, discoveryClientConfig } from './discovery-client.ts';
-import {
-  clientListenUrls,
-  dataDirOf,
-  defaultPeerUrl,
-  type ListenUrl,
-  listenUrls,
-  sortedUrls,
-} from './server-config.ts';
+import { clientListenUrls, dataDirOf, defaultPeerUrl, listenUrls, sortedUrls } from './server-config.ts';
 import type { ServerValues } from './server-options.ts';
-import { clientTlsConfig, type ListenerTlsConfig, type PeerTlsConfig, peerTlsConfig } from './tls-config.ts';
+import {
+  clientTlsConfig,
+  type ListenerTlsConfig,
+  type ListenUrl,
+  type PeerTlsConfig,
+  peerTlsConfig,
+} from './tls-config.ts';
 
 export interface ProxyModeConfig extends Pick<ProxyMode, 'isReadonly'> {
   readonly dataDir: string;

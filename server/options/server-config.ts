@@ -21,12 +21,13 @@ import type { AutoCompactionPolicy } from '../mvcc/auto-compactor.ts';
 import type { NodeSettings } from '../node/core-node-options.ts';
 import { type DiscoveryClientConfig, discoveryClientConfig } from './discovery-client.ts';
 import type { ServerValues } from './server-options.ts';
-import { clientTlsConfig, type ListenerTlsConfig, type PeerTlsConfig, peerTlsConfig } from './tls-config.ts';
-
-/** A URL to listen on. */
-export interface ListenUrl extends HostPort {
-  readonly secure: boolean;
-}
+import {
+  clientTlsConfig,
+  type ListenerTlsConfig,
+  type ListenUrl,
+  type PeerTlsConfig,
+  peerTlsConfig,
+} from './tls-config.ts';
 
 export interface ServerConfig {
   readonly name: string;

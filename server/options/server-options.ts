@@ -10,7 +10,7 @@ import { foreignOptions } from '../../registry/catalog/foreign-options.ts';
 import { clusteringOptions } from './clustering.ts';
 import { compatibleOptions } from './compatible.ts';
 import { dashboardOptions } from './dashboard.ts';
-import { joiningOptions } from './joining.ts';
+import { joiningOptions } from './joining-options.ts';
 import { memberOptions } from './member.ts';
 import { proxyModeOptions } from './proxy-mode.ts';
 import { securityOptions } from './security.ts';

@@ -2,13 +2,17 @@
 // members. Refuses contradictions with etcd's messages (server/embed, client/pkg/transport).
 
 import { join } from 'node:path';
-import { formatHostPort } from '../../common/config/host-port.ts';
+import { formatHostPort, type HostPort } from '../../common/config/host-port.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import { type AllowedNames, refuseBothKinds } from '../../common/tls/certificate-rules.ts';
 import { chooseProtocols } from '../../common/tls/protocol-choice.ts';
 import { type ListenerTlsValues, wantsTls } from '../../common/tls/server-tls.ts';
-import type { ListenUrl } from './server-config.ts';
 import type { ServerValues } from './server-options.ts';
+
+/** A URL to listen on. */
+export interface ListenUrl extends HostPort {
+  readonly secure: boolean;
+}
 
 /** A certificate that the node makes at its first start (--auto-tls). */
 export interface SelfSigned {

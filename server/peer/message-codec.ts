@@ -14,8 +14,8 @@ import { assert, unreachable } from '../../common/runtime/assert.ts';
 import { ownBytes } from '../../common/runtime/own-bytes.ts';
 import { decode, encode } from '../../common/wire/protobuf/codec.ts';
 import { Question } from '../commands/generated/commands.ts';
+import type { Entry, EntryKind, Position } from '../raft/entry.ts';
 import type { Envelope } from '../raft/message.ts';
-import type { Entry, EntryKind, Position } from '../raft/types.ts';
 import { checksumBytes, type FieldReader, FieldWriter, numberBytesMax, openFrame } from './fields.ts';
 import { nameBytesMax, type PeerMessage } from './peer-message.ts';
 

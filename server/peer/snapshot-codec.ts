@@ -8,7 +8,7 @@
 // lost, repeated or swapped a frame is detected.
 
 import { assert } from '../../common/runtime/assert.ts';
-import type { Position } from '../raft/types.ts';
+import type { Position } from '../raft/entry.ts';
 import type { Row } from '../storage/key-value-store.ts';
 import { checksumBytes, type FieldReader, FieldWriter, idBytes, numberBytesMax, openFrame } from './fields.ts';
 

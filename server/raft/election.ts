@@ -2,8 +2,8 @@
 // log may win. raft.ts decides when to campaign and what a result means.
 
 import type { Random } from '../../common/runtime/random.ts';
+import type { Position } from './entry.ts';
 import { type VoteResult, voteResult } from './quorum.ts';
-import type { Position } from './types.ts';
 
 /**
  * Ticks since this member last heard from a leader or granted a vote. Each timeout is drawn at

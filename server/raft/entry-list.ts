@@ -7,7 +7,7 @@
 // is known before the base.
 
 import { assert } from '../../common/runtime/assert.ts';
-import type { Entry, Position } from './types.ts';
+import type { Entry, Position } from './entry.ts';
 
 /** Discarded slots that may stay at the front, so that removing them costs O(1) per entry. */
 const slackMin = 64;

@@ -3,6 +3,7 @@
 // so no state of an earlier term can remain.
 
 import { assert } from '../../common/runtime/assert.ts';
+import type { Entry, EntryKind, Position } from './entry.ts';
 import type { AppendAccepted, AppendRejected } from './message.ts';
 import type { Progress } from './progress.ts';
 import { quorumSize } from './quorum.ts';
@@ -10,7 +11,7 @@ import type { RaftLog } from './raft-log.ts';
 import { type PendingRead, ReadRounds } from './read-index.ts';
 import { Replication, type ReplicationOptions } from './replication.ts';
 import { Transfer } from './transfer.ts';
-import type { Entry, EntryKind, Position, ProposalRefusal, TransferRefusal } from './types.ts';
+import type { ProposalRefusal, TransferRefusal } from './types.ts';
 
 const emptyData = Buffer.alloc(0);
 

@@ -2,7 +2,7 @@
 // the next term: a pre-vote changes no member's term (thesis 9.6), so the requested term has its
 // own field.
 
-import type { Entry, Position } from './types.ts';
+import type { Entry, Position } from './entry.ts';
 
 /**
  * "Would you vote for me in `candidateTerm`?" `last` is the end of the candidate's log. `commit` is

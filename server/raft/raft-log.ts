@@ -4,8 +4,8 @@
 // except while a snapshot is being installed.
 
 import { assert } from '../../common/runtime/assert.ts';
+import type { Entry, Position } from './entry.ts';
 import { EntryList } from './entry-list.ts';
-import type { Entry, Position } from './types.ts';
 
 /** A write that the driver has in progress. */
 interface Write {

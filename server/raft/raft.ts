@@ -8,6 +8,7 @@
 // step.ts, the leader's work in leadership.ts.
 
 import type { Random } from '../../common/runtime/random.ts';
+import type { Entry, EntryKind, Position } from './entry.ts';
 import type { Leadership } from './leadership.ts';
 import { MemberState } from './member-state.ts';
 import { Members } from './membership.ts';
@@ -17,10 +18,7 @@ import { RaftLog } from './raft-log.ts';
 import { step } from './step.ts';
 import {
   defaultLimits,
-  type Entry,
-  type EntryKind,
   type HardState,
-  type Position,
   type ProposalRefusal,
   type RaftLimits,
   type Ready,

@@ -4,6 +4,7 @@
 
 import { unreachable } from '../../common/runtime/assert.ts';
 import { isUpToDate } from './election.ts';
+import type { Position } from './entry.ts';
 import type { MemberState } from './member-state.ts';
 import type {
   Append,
@@ -16,7 +17,6 @@ import type {
   ReadRequest,
   Vote,
 } from './message.ts';
-import type { Position } from './types.ts';
 
 /** Handles one message. Late, duplicate and misdirected messages change nothing. */
 export function step(state: MemberState, message: Message): void {

@@ -2,21 +2,8 @@
 // output. Terminology follows Ongaro's thesis, figure 3.1. Nothing here knows about disks, sockets
 // or clocks.
 
+import type { Entry, Position } from './entry.ts';
 import type { Message } from './message.ts';
-
-/**
- * `membership` entries change the set of members; everything else is `normal`. An empty normal
- * entry is a no-op.
- */
-export type EntryKind = 'normal' | 'membership';
-
-export interface Entry {
-  /** Starts at 1; contiguous. */
-  readonly index: number;
-  readonly term: number;
-  readonly kind: EntryKind;
-  readonly data: Buffer;
-}
 
 /** Must be durable before anything that depends on it is sent or counted. */
 export interface HardState {
@@ -24,12 +11,6 @@ export interface HardState {
   /** The member voted for in `term`; 0n if none. */
   readonly vote: bigint;
   readonly commit: number;
-}
-
-/** A position in the log. */
-export interface Position {
-  readonly index: number;
-  readonly term: number;
 }
 
 /** A pre-candidate asks whether it could win, without changing any member's term (thesis 9.6). */

@@ -8,7 +8,7 @@ import { Fifo } from '../../common/runtime/fifo.ts';
 import { type Steps, stepFor } from '../../common/runtime/tasks/steps.ts';
 import type { Applier, CommandResult, PreparedBatch } from '../apply/applier.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
-import type { Entry } from '../raft/types.ts';
+import type { Entry } from '../raft/entry.ts';
 
 /** After this much applying, the loop lets heartbeats and keepalives through. */
 const runMsMax = 20;

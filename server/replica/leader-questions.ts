@@ -6,7 +6,6 @@ import type { MaybePromise } from '../../common/wire/api/call.ts';
 import { apiError, isApiError } from '../../common/wire/api/errors.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Forwarder, LeaderWork } from './forwarder.ts';
-import type { Linearizer } from './linearizer.ts';
 import { RenewalBatches } from './renewal-batches.ts';
 
 export interface LeaderLeases extends Pick<LeaderWork, 'renew' | 'remaining'> {
@@ -22,7 +21,7 @@ export interface LeaderQuestionsOptions {
   readonly requestTimeoutMs: number;
   /** How long to wait before asking the next leader. */
   readonly retryMs: number;
-  readonly linearizer: Linearizer;
+  readonly linearizer: { linearize(): MaybePromise<void>; linearizeLease(lease: bigint): MaybePromise<void> };
   /** Whether this member is the leader and has applied the first entry of its term. */
   readonly isLeading: () => boolean;
   readonly isStopped: () => boolean;

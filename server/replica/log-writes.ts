@@ -1,8 +1,9 @@
 // Makes durable what the core asks for, in order, and then sends the messages that had to wait
 // because they promise something.
 
+import type { Position } from '../raft/entry.ts';
 import type { Message } from '../raft/message.ts';
-import type { Position, Ready } from '../raft/types.ts';
+import type { Ready } from '../raft/types.ts';
 import type { ReplicaOptions } from './replica-options.ts';
 
 export interface LogWritesOptions extends Pick<ReplicaOptions, 'log' | 'onFailure'> {

@@ -5,8 +5,8 @@
 import { apiError } from '../../common/wire/api/errors.ts';
 import { encode } from '../../common/wire/protobuf/codec.ts';
 import { MembershipCommand, MembershipCommandKind } from '../commands/generated/commands.ts';
+import type { Position } from '../raft/entry.ts';
 import type { Raft } from '../raft/raft.ts';
-import type { Position } from '../raft/types.ts';
 import { beginHandOver } from './hand-over.ts';
 import type { Proposal } from './proposal-queue.ts';
 

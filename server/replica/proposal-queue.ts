@@ -6,7 +6,7 @@ import { TransientMap } from '../../common/runtime/transient-map.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import type { CommandResult } from '../apply/applier.ts';
 import type { Command } from '../commands/generated/commands.ts';
-import type { Position } from '../raft/types.ts';
+import type { Position } from '../raft/entry.ts';
 
 /** One command and the callbacks for its result. */
 export interface Proposal {

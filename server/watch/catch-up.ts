@@ -6,10 +6,9 @@ import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import { BehindWatchers, type BehindWatchersOptions, historyStep, workPerTurn } from './behind-watchers.ts';
 import { previousInMemory } from './history.ts';
 import { HistoryStep } from './history-step.ts';
-import type { RangeGroup } from './range-group.ts';
 import { findChanges } from './range-history.ts';
 import { StoredCatchUp, type StoredCatchUpOptions } from './stored-catch-up.ts';
-import type { Watcher } from './watcher.ts';
+import type { RangeGroup, Watcher } from './watcher.ts';
 
 /**
  * Each stream that gets something costs a write to its socket, of about 40 microseconds. If a change for all hosts

@@ -5,8 +5,7 @@ import type { Event } from '../../common/wire/api/generated/messages.ts';
 import { rangeContains } from '../mvcc/key-range.ts';
 import type { HistoryChunk } from './history.ts';
 import { type Previous, RangeEvents } from './range-events.ts';
-import type { RangeGroup } from './range-group.ts';
-import type { Watcher } from './watcher.ts';
+import type { RangeGroup, Watcher } from './watcher.ts';
 
 /** Examining this many changes counts as one unit of work. */
 const looksPerWork = 64;

@@ -5,8 +5,8 @@
 import type { Change } from '../mvcc/key-record.ts';
 import type { MvccStore, StoreEvent } from '../mvcc/mvcc-store.ts';
 import type { HistoryChunk } from './history.ts';
-import type { RangeGroup } from './range-group.ts';
 import type { RecentEvents } from './recent-events.ts';
+import type { RangeGroup } from './watcher.ts';
 
 /** The index does not know the size of old rows, so a step reads a few at a time. */
 const rowsPerRead = 32;

@@ -14,10 +14,9 @@ import { Fragments } from './fragment.ts';
 import { type HistoryChunk, readOverlayHistory, readPrevious, readStoredHistory } from './history.ts';
 import { HistoryStep } from './history-step.ts';
 import type { Previous } from './range-events.ts';
-import type { RangeGroup } from './range-group.ts';
 import { findChanges, type RangeChanges, readChanges } from './range-history.ts';
 import type { RecentEvents } from './recent-events.ts';
-import type { Watcher } from './watcher.ts';
+import type { RangeGroup, Watcher } from './watcher.ts';
 
 /** A search for all watchers of a range. A range with more keys is wide. */
 const sharedSearch = { keysMax: 32_768, rowsMax: historyStep.rowsMax };

@@ -15,10 +15,9 @@ import { CatchUp, streamsPerTurn } from './catch-up.ts';
 import { splitEvents } from './fragment.ts';
 import { previousInMemory } from './history.ts';
 import { type Previous, RangeEvents } from './range-events.ts';
-import type { RangeGroup } from './range-group.ts';
 import { RecentEvents, type RecentLimits } from './recent-events.ts';
 import { WatchStream, type WatchStreamOptions } from './watch-stream.ts';
-import type { Watcher } from './watcher.ts';
+import type { RangeGroup, Watcher, WatcherStream } from './watcher.ts';
 import { WatcherIndex } from './watcher-index.ts';
 
 /** After so many, a flush looks at the clock. When its turn is used up, the other watchers catch up. */
@@ -218,7 +217,7 @@ export class WatchHub {
     const { clock } = this.#options;
     const untilMs = clock.monotonicMs() + turnMsMax;
     let [fed, scattered, isLate] = [0, 0, false];
-    let streams: Set<WatchStream> | undefined;
+    let streams: Set<WatcherStream> | undefined;
     for (const group of dirty) {
       const count = group.pending;
       if (count === 0) continue;
@@ -233,7 +232,7 @@ export class WatchHub {
         if (isLate) this.fallBehind(watcher, events.firstRevision);
         else this.#feed(watcher, events);
         if (isLate || ++fed < watchersPerLook) continue;
-        streams = (streams ?? new Set<WatchStream>()).add(watcher.stream);
+        streams = (streams ?? new Set<WatcherStream>()).add(watcher.stream);
         isLate = streams.size >= streamsPerTurn || (fed % watchersPerLook === 0 && clock.monotonicMs() > untilMs);
       }
     }

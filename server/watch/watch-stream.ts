@@ -11,7 +11,6 @@ import type {
   WatchResponse,
 } from '../../common/wire/api/generated/messages.ts';
 import { type KeyRange, keyRange } from '../mvcc/key-range.ts';
-import type { WatchHub } from './watch-hub.ts';
 import { Watcher } from './watcher.ts';
 
 /**
@@ -39,8 +38,21 @@ export interface WatchStreamOptions {
   readonly owner: WatchOwner;
 }
 
+/** What the streams of a member share: watch-hub.ts. */
+interface StreamHub {
+  eventsSent: number;
+  readonly currentRevision: number;
+  readonly hasRoom: boolean;
+  fragmentsOf(events: readonly Event[]): readonly (readonly Event[])[];
+  startsLater(watcher: Watcher): boolean;
+  add(watcher: Watcher): void;
+  remove(watcher: Watcher): void;
+  removeStream(stream: WatchStream): void;
+  catchUp(): void;
+}
+
 export class WatchStream implements Inbound<WatchRequest> {
-  readonly #hub: WatchHub;
+  readonly #hub: StreamHub;
   readonly #out: Outbound<WatchResponse>;
   readonly #header: (revision: number) => ResponseHeader;
   readonly owner: WatchOwner;
@@ -50,7 +62,7 @@ export class WatchStream implements Inbound<WatchRequest> {
   #progressOwed = false;
   #ended = false;
 
-  constructor(hub: WatchHub, { out, header, owner }: WatchStreamOptions) {
+  constructor(hub: StreamHub, { out, header, owner }: WatchStreamOptions) {
     this.#hub = hub;
     this.#out = out;
     this.#header = header;

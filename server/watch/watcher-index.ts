@@ -3,9 +3,9 @@
 // all that a fleet watches, and are found by hashing. Other ranges are in interval trees.
 
 import type { KeyRange } from '../mvcc/key-range.ts';
-import { RangeGroup } from './range-group.ts';
 import { RangeIndex } from './range-index.ts';
 import type { Watcher } from './watcher.ts';
+import { RangeGroup } from './watcher.ts';
 
 /** Bounds what a key with many slashes costs. Longer prefixes count as other ranges. */
 const directoryBytesMax = 255;

@@ -11,11 +11,18 @@ import {
 import type { KeyRange } from '../mvcc/key-range.ts';
 import type { StoreEvent } from '../mvcc/mvcc-store.ts';
 import { decodeRow } from '../mvcc/revision-row.ts';
-import type { RangeGroup } from './range-group.ts';
-import type { WatchStream } from './watch-stream.ts';
+
+/** Where the events of a watcher go. */
+export interface WatcherStream {
+  readonly writable: boolean;
+  deliver(watcher: Watcher, events: readonly Event[], revision: number): void;
+  deliverParts(watcher: Watcher, parts: readonly (readonly Event[])[], revision: number): void;
+  compacted(watcher: Watcher, compactRevision: number): void;
+  sendOwedProgress(): void;
+}
 
 export class Watcher {
-  readonly stream: WatchStream;
+  readonly stream: WatcherStream;
   readonly id: number;
   /** While the watcher is indexed, this is the object of its group, which saves memory. */
   range: KeyRange;
@@ -38,7 +45,7 @@ export class Watcher {
   eventsSinceProgress = false;
 
   constructor(
-    stream: WatchStream,
+    stream: WatcherStream,
     options: {
       id: number;
       range: KeyRange;
@@ -70,4 +77,34 @@ export class Watcher {
 export function eventMessage(event: StoreEvent, prevKv: KeyValue | undefined): Event {
   const kv = decodeRow(event.row);
   return { type: event.type === 'put' ? EventEventType.PUT : EventEventType.DELETE, kv, prevKv };
+}
+
+/** The watchers of one range, and the changes in it that have not been sent to them yet. */
+export class RangeGroup {
+  readonly range: KeyRange;
+  readonly watchers = new Set<Watcher>();
+  /**
+   * No change of the range is newer than this revision, so a watcher that starts after it has
+   * nothing to catch up on. It may be too high until the key index has been searched.
+   */
+  changedAt = Number.MAX_SAFE_INTEGER;
+  /** Changes made by the entry that is being applied. Empty between turns. */
+  readonly #changes: StoreEvent[] = [];
+
+  constructor(range: KeyRange) {
+    this.range = range;
+  }
+
+  get pending(): number {
+    return this.#changes.length;
+  }
+
+  push(change: StoreEvent): void {
+    this.changedAt = change.revision;
+    this.#changes.push(change);
+  }
+
+  take(): StoreEvent[] {
+    return this.#changes.splice(0);
+  }
 }

@@ -7,7 +7,7 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { runBounded } from '../../common/runtime/tasks/run-bounded.ts';
 import { Task } from '../../common/runtime/tasks/task.ts';
-import type { WriteCounters } from '../additions-first.ts';
+import type { WriteCounters } from '../source.ts';
 import type { ExportPlan, ExportWrite } from './exports.ts';
 import { RepeatedWrites } from './repeated-writes.ts';
 

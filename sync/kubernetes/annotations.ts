@@ -12,9 +12,8 @@ import {
 } from '../../registry/records/instances/instance.ts';
 import { defaultServiceName, labelProblem, quoted, serviceOctetsMax } from '../../registry/records/names/dns-label.ts';
 import type { Annotations, KubeService } from './objects.ts';
+import { prefixes } from './objects.ts';
 
-/** The first one that a Service has counts. */
-const prefixes = ['rollcall/', 'rollcall/service-', 'consul.hashicorp.com/service-'] as const;
 const names = ['sync', 'name', 'port', 'tags', 'weight'] as const;
 const metaPrefix = 'meta-';
 /** The rest of an instance's metadata says where it comes from. */
@@ -34,10 +33,6 @@ export interface ServiceSettings {
 export interface Inquiry {
   readonly problems: string[];
   readonly registered: () => Instance | undefined;
-}
-
-export function isOwnAnnotation(key: string): boolean {
-  return prefixes.some((prefix) => key.startsWith(prefix));
 }
 
 /** Undefined without the annotation. It takes the words of Go's ParseBool, as consul-k8s does. */

@@ -4,7 +4,6 @@
 import * as v from 'valibot';
 import * as field from '../../common/records/fields.ts';
 import { type StoredProtocol, storedProtocol } from '../../registry/records/instances/named-ports.ts';
-import { isOwnAnnotation } from './annotations.ts';
 
 /** A kind of object, and how to reduce one. */
 export interface Resource<T> {
@@ -226,3 +225,10 @@ function protocolOf({ appProtocol = '', protocol }: RawPort): string | undefined
   const name = appProtocol.replace(/^kubernetes\.io\//, '').toLowerCase();
   return /^[a-z][a-z0-9]{0,14}$/.test(name) && name !== 'udp' ? name : undefined;
 }
+
+export function isOwnAnnotation(key: string): boolean {
+  return prefixes.some((prefix) => key.startsWith(prefix));
+}
+
+/** The first one that a Service has counts. */
+export const prefixes = ['rollcall/', 'rollcall/service-', 'consul.hashicorp.com/service-'] as const;

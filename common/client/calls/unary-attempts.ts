@@ -12,7 +12,7 @@ import type { MethodName } from '../../wire/api/generated/service.ts';
 import type { Method } from '../../wire/api/method.ts';
 import { isProxyLoop, proxyPathName } from '../../wire/api/proxy-path.ts';
 import { ApiError, Status } from '../../wire/api/status.ts';
-import type { CallOptions } from '../../wire/grpc/client.ts';
+import type { CallOptions } from '../../wire/grpc/client-call.ts';
 import { TransportError } from '../../wire/grpc/transport-error.ts';
 import type { ClusterGuard } from '../endpoints/cluster-guard.ts';
 import { type Endpoint, EndpointRefusal } from '../endpoints/endpoint.ts';

@@ -6,7 +6,8 @@ import { connect } from 'node:net';
 import { Duplex } from 'node:stream';
 import { systemLookup } from '../../host/system-lookup.ts';
 import { type ClientTls, connectTls } from '../../tls/client-tls.ts';
-import { createGrpcClient, type GrpcClient, type GrpcClientOptions } from '../../wire/grpc/client.ts';
+import { createGrpcClient, type GrpcClient } from '../../wire/grpc/client.ts';
+import type { GrpcClientOptions } from '../../wire/grpc/client-connection.ts';
 import type { EndpointAddress } from './endpoint-address.ts';
 import type { OpenSockets } from './open-sockets.ts';
 

@@ -6,7 +6,7 @@ import { type MethodName, methods, type Service } from '../../wire/api/generated
 import { type JsonMapping, jsonMapping, messageTypeOf } from '../../wire/api/json.ts';
 import type { Method } from '../../wire/api/method.ts';
 import type { MethodStats } from '../../wire/grpc/method-stats.ts';
-import type { StreamHandler, UnaryHandler } from '../../wire/grpc/server.ts';
+import type { StreamHandler, UnaryHandler } from '../../wire/grpc/route.ts';
 
 interface RouteBase {
   readonly method: Method;

@@ -6,7 +6,7 @@ import type { Clock } from '../../runtime/clock.ts';
 import type { Call, Inbound, Outbound } from '../../wire/api/call.ts';
 import type { Method } from '../../wire/api/method.ts';
 import { ApiError, Status } from '../../wire/api/status.ts';
-import type { StreamHandler, UnaryHandler } from '../../wire/grpc/server.ts';
+import type { StreamHandler, UnaryHandler } from '../../wire/grpc/route.ts';
 import type { Codec } from '../../wire/protobuf/codec.ts';
 import * as w from '../../wire/protobuf/wire.ts';
 

@@ -6,7 +6,7 @@ import type { Call, Inbound, Outbound } from '../../wire/api/call.ts';
 import { type DescribedFile, describedFiles } from '../../wire/api/generated/descriptors.ts';
 import type { Method } from '../../wire/api/method.ts';
 import { Status } from '../../wire/api/status.ts';
-import type { StreamHandler } from '../../wire/grpc/server.ts';
+import type { StreamHandler } from '../../wire/grpc/route.ts';
 import type { Codec } from '../../wire/protobuf/codec.ts';
 import {
   encodeReflectionResponse,

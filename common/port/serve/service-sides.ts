@@ -7,13 +7,8 @@ import type { LargeAnswers } from '../../wire/api/large-answers.ts';
 import type { Method } from '../../wire/api/method.ts';
 import { WatchResponseCodec } from '../../wire/api/watch-response-codec.ts';
 import type { MethodStats } from '../../wire/grpc/method-stats.ts';
-import {
-  createGrpcServer,
-  type GrpcServer,
-  type GrpcServerOptions,
-  type StreamHandler,
-  type UnaryHandler,
-} from '../../wire/grpc/server.ts';
+import type { StreamHandler, UnaryHandler } from '../../wire/grpc/route.ts';
+import { createGrpcServer, type GrpcServer, type GrpcServerOptions } from '../../wire/grpc/server.ts';
 import { serverLimits } from '../../wire/http2/limits.ts';
 import { orSelfEncoded } from '../../wire/protobuf/self-encoded.ts';
 import { createGateway, type GatewayOptions, jsonBytesMax, maxRequestBytesDefault } from '../gateway/gateway.ts';

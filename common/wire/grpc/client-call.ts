@@ -11,13 +11,23 @@ import type { ResponseHead } from '../http2/header-rules.ts';
 import type { RepeatedFields } from '../http2/hpack-encoder.ts';
 import { type AbortCause, type Http2Stream, type StreamReceiver, streamHighWaterBytes } from '../http2/stream.ts';
 import { WireError } from '../protobuf/codec.ts';
-import type { CallOptions } from './client.ts';
 import { type MessageLimits, MessageReader, type MessageSink } from './message-reader.ts';
 import { frameMessage, sendMessage } from './message-writer.ts';
 import { writeMetadata } from './metadata.ts';
 import { httpError, readOutcome, resetError } from './status-fields.ts';
 import { formatTimeout, timerMsMax } from './timeout.ts';
 import { TransportError } from './transport-error.ts';
+
+export interface CallOptions {
+  /**
+   * Names in lower case; values of names ending in `-bin` are binary (latin1) strings, base64 on
+   * the wire.
+   */
+  readonly metadata?: ReadonlyMap<string, string>;
+  /** Deadline from now; sent as grpc-timeout and enforced here. */
+  readonly timeoutMs?: number;
+  readonly signal?: AbortSignal;
+}
 
 /** Opens a stream for a call that has reached the front of the queue. */
 export type OpenCallStream = (call: ClientCall, extra: readonly HeaderField[], endStream: boolean) => Http2Stream;

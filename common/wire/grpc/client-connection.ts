@@ -3,19 +3,59 @@
 // may be retried elsewhere.
 
 import type { Duplex } from 'node:stream';
+import type { Clock } from '../../runtime/clock.ts';
 import { messageOf } from '../../runtime/error-text.ts';
 import type { Method } from '../api/method.ts';
 import { ApiError, Status } from '../api/status.ts';
 import { ByteBudget } from '../byte-budget.ts';
-import { type ConnectionEvents, Http2Connection } from '../http2/connection.ts';
+import { Http2Connection } from '../http2/connection.ts';
+import type { ConnectionEvents } from '../http2/connection-events.ts';
 import { makeField } from '../http2/header-field.ts';
 import { RepeatedFields } from '../http2/hpack-encoder.ts';
+import type { Http2Limits } from '../http2/limits.ts';
 import { clientLimits } from '../http2/limits.ts';
 import type { AbortCause, StreamReceiver } from '../http2/stream.ts';
 import { closedByPeer, Http2Transport, type TransportTimes } from '../http2/transport.ts';
-import type { CallOptions, ConnectionState, GrpcClientOptions } from './client.ts';
+import type { CallOptions } from './client-call.ts';
 import { ClientCall, type ClientCallParts, type OpenCallStream } from './client-call.ts';
 import { acceptedEncodings } from './message-reader.ts';
+
+export type ConnectionState = 'connecting' | 'ready' | 'draining' | 'closed';
+
+export interface GrpcClientOptions {
+  /**
+   * Opens the transport: `net.connect(…)`, `tls.connect(…)`; it may still be connecting when this
+   * returns.
+   */
+  readonly connect: () => Duplex;
+  /** The `:authority` of requests, for instance `127.0.0.1:2379`. */
+  readonly authority: string;
+  readonly clock: Clock;
+  /** Default `http`. */
+  readonly scheme?: 'http' | 'https';
+  /** Time limit for the peer's SETTINGS to arrive; default 5 s. */
+  readonly connectTimeoutMs?: number;
+  /**
+   * After this much silence, a PING is sent while calls are running; default 10 s, 0 disables it.
+   */
+  readonly keepAliveMs?: number;
+  /** How long a PING may remain unanswered; default 5 s. */
+  readonly keepAliveTimeoutMs?: number;
+  /** Limit for calls that wait for the handshake or a free stream; default 10,000. */
+  readonly waitingCallsMax?: number;
+  /**
+   * Largest unary request in bytes; by default the server decides. Streamed messages are limited
+   * only by the peer.
+   */
+  readonly requestBytesMax?: number;
+  /** Largest response in bytes; default 512 MiB. */
+  readonly responseBytesMax?: number;
+  readonly http2?: Partial<Http2Limits>;
+  /**
+   * A likely reason if the peer closes the connection before the handshake, for the error message.
+   */
+  readonly closedEarlyHint?: string;
+}
 
 const waitingCallsMaxDefault = 10_000;
 const responseBytesMaxDefault = 512 * 1024 * 1024;

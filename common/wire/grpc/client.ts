@@ -2,60 +2,12 @@
 // handshake or for a free stream. It neither reconnects nor retries: common/client does, based on
 // which failures are safe to retry.
 
-import type { Duplex } from 'node:stream';
-import type { Clock } from '../../runtime/clock.ts';
 import type { Inbound, Outbound } from '../api/call.ts';
 import type { Method } from '../api/method.ts';
 import { ApiError, Status } from '../api/status.ts';
-import type { Http2Limits } from '../http2/limits.ts';
 import type { TransportTimes } from '../http2/transport.ts';
-import { GrpcClientConnection } from './client-connection.ts';
-
-export interface GrpcClientOptions {
-  /**
-   * Opens the transport: `net.connect(…)`, `tls.connect(…)`; it may still be connecting when this
-   * returns.
-   */
-  readonly connect: () => Duplex;
-  /** The `:authority` of requests, for instance `127.0.0.1:2379`. */
-  readonly authority: string;
-  readonly clock: Clock;
-  /** Default `http`. */
-  readonly scheme?: 'http' | 'https';
-  /** Time limit for the peer's SETTINGS to arrive; default 5 s. */
-  readonly connectTimeoutMs?: number;
-  /**
-   * After this much silence, a PING is sent while calls are running; default 10 s, 0 disables it.
-   */
-  readonly keepAliveMs?: number;
-  /** How long a PING may remain unanswered; default 5 s. */
-  readonly keepAliveTimeoutMs?: number;
-  /** Limit for calls that wait for the handshake or a free stream; default 10,000. */
-  readonly waitingCallsMax?: number;
-  /**
-   * Largest unary request in bytes; by default the server decides. Streamed messages are limited
-   * only by the peer.
-   */
-  readonly requestBytesMax?: number;
-  /** Largest response in bytes; default 512 MiB. */
-  readonly responseBytesMax?: number;
-  readonly http2?: Partial<Http2Limits>;
-  /**
-   * A likely reason if the peer closes the connection before the handshake, for the error message.
-   */
-  readonly closedEarlyHint?: string;
-}
-
-export interface CallOptions {
-  /**
-   * Names in lower case; values of names ending in `-bin` are binary (latin1) strings, base64 on
-   * the wire.
-   */
-  readonly metadata?: ReadonlyMap<string, string>;
-  /** Deadline from now; sent as grpc-timeout and enforced here. */
-  readonly timeoutMs?: number;
-  readonly signal?: AbortSignal;
-}
+import type { CallOptions } from './client-call.ts';
+import { type ConnectionState, GrpcClientConnection, type GrpcClientOptions } from './client-connection.ts';
 
 /** The sending side of an open stream on the client. */
 export interface ClientStream<Request> extends Outbound<Request> {
@@ -68,8 +20,6 @@ export interface ClientStream<Request> extends Outbound<Request> {
   pause(): void;
   resume(): void;
 }
-
-export type ConnectionState = 'connecting' | 'ready' | 'draining' | 'closed';
 
 /**
  * One connection. The caller is responsible for reconnecting and retrying: a closed client stays

@@ -8,10 +8,10 @@ import type { SharedTurns } from '../../runtime/tasks/shared-turns.ts';
 import { certificateName } from '../../tls/client-certificate.ts';
 import { peerName } from '../api/caller-path.ts';
 import type { LargeAnswers } from '../api/large-answers.ts';
-import type { Method } from '../api/method.ts';
 import { type ApiError, Status } from '../api/status.ts';
 import { ByteBudget } from '../byte-budget.ts';
-import { type ConnectionEvents, Http2Connection } from '../http2/connection.ts';
+import { Http2Connection } from '../http2/connection.ts';
+import type { ConnectionEvents } from '../http2/connection-events.ts';
 import type { ConnectionTurns } from '../http2/connection-turns.ts';
 import type { RequestHead } from '../http2/header-rules.ts';
 import type { Http2Limits } from '../http2/limits.ts';
@@ -19,37 +19,15 @@ import { RelayedPings } from '../http2/relayed-pings.ts';
 import { type Http2Stream, type StreamReceiver, silentReceiver } from '../http2/stream.ts';
 import { Http2Transport, type TransportTimes } from '../http2/transport.ts';
 import type { Activity, Occupant } from '../occupant.ts';
-import type { LongShape } from '../protobuf/long-messages.ts';
 import { Intake, type IntakeBudgets } from './intake.ts';
 import { acceptedEncodings } from './message-reader.ts';
 import { malformedBinary } from './metadata.ts';
-import type { MethodStats } from './method-stats.ts';
-import type { StreamHandler, UnaryHandler } from './server.ts';
+import type { Route } from './route.ts';
 import type { CallContext, RequestInfo } from './server-call.ts';
 import { errorResponse } from './status-fields.ts';
 import { StreamingCall } from './streaming-call.ts';
 import { parseTimeout } from './timeout.ts';
 import { UnaryCall } from './unary-call.ts';
-
-/** A method with its handler; `streaming` distinguishes the kinds of handlers. */
-export type Route = UnaryRoute | StreamRoute;
-
-interface RouteBase {
-  readonly method: Method;
-  readonly stats: MethodStats;
-}
-
-export interface UnaryRoute extends RouteBase {
-  readonly streaming: false;
-  readonly handler: UnaryHandler;
-  /** Describes long lists in its responses; undefined if they have none. */
-  readonly longShape: LongShape | undefined;
-}
-
-export interface StreamRoute extends RouteBase {
-  readonly streaming: true;
-  readonly handler: StreamHandler;
-}
 
 /** Handles requests on the HTTP/2 port that are not gRPC. */
 export type HttpFallback = (stream: Http2Stream, head: RequestHead, endStream: boolean) => StreamReceiver;

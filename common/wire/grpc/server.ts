@@ -4,7 +4,6 @@
 import type { Duplex } from 'node:stream';
 import type { Clock, Timer } from '../../runtime/clock.ts';
 import { SharedTurns } from '../../runtime/tasks/shared-turns.ts';
-import type { Call, Inbound, MaybePromise, Outbound } from '../api/call.ts';
 import { LargeAnswers } from '../api/large-answers.ts';
 import type { Method } from '../api/method.ts';
 import type { ApiError } from '../api/status.ts';
@@ -18,30 +17,8 @@ import { longShapeOf } from '../protobuf/long-messages.ts';
 import { unreadSweepMs } from '../unread-output.ts';
 import { intakeBudgets } from './intake.ts';
 import { type MethodStats, unpublishedStats } from './method-stats.ts';
-import {
-  GrpcServerConnection,
-  type HttpFallback,
-  type Route,
-  type ServerConnectionParts,
-} from './server-connection.ts';
-
-/**
- * Answers one request. If it throws an ApiError (or rejects with one), the client gets its code and
- * message.
- */
-export type UnaryHandler<Request = unknown, Response = unknown> = (
-  request: Request,
-  call: Call,
-) => MaybePromise<Response>;
-
-/**
- * Handles a call with a streaming side. With server streaming, the single request arrives as
- * `message`, then `end`.
- */
-export type StreamHandler<Request = unknown, Response = unknown> = (
-  call: Call,
-  out: Outbound<Response>,
-) => Inbound<Request>;
+import type { Route, StreamHandler, UnaryHandler } from './route.ts';
+import { GrpcServerConnection, type HttpFallback, type ServerConnectionParts } from './server-connection.ts';
 
 export interface GrpcServerOptions {
   readonly methods: readonly Method[];

@@ -8,8 +8,8 @@ import { ApiError, Status } from '../api/status.ts';
 import type { Http2Stream, StreamReceiver } from '../http2/stream.ts';
 import { MessageReader, type MessageSink } from './message-reader.ts';
 import { sendMessage } from './message-writer.ts';
+import type { StreamRoute } from './route.ts';
 import { type CallContext, type RequestInfo, ServerCall } from './server-call.ts';
-import type { StreamRoute } from './server-connection.ts';
 import { okTrailers, responseHead } from './status-fields.ts';
 
 export class StreamingCall extends ServerCall implements StreamReceiver, MessageSink, Outbound<unknown> {

@@ -12,9 +12,8 @@ import { inParts, isLong, type LongShape, measureParts, type Part, writeParts } 
 import { smallRequestBytes } from './intake.ts';
 import { MessageReader, type MessageSink, prefixBytes } from './message-reader.ts';
 import { sendMessage } from './message-writer.ts';
-import type { UnaryHandler } from './server.ts';
+import type { UnaryHandler, UnaryRoute } from './route.ts';
 import { type CallContext, type RequestInfo, ServerCall } from './server-call.ts';
-import type { UnaryRoute } from './server-connection.ts';
 import { okTrailers, responseHead } from './status-fields.ts';
 
 export class UnaryCall extends ServerCall implements StreamReceiver, MessageSink {

@@ -7,6 +7,7 @@ import { TokenBucket } from '../../runtime/limits/token-bucket.ts';
 import { TransientMap } from '../../runtime/transient-map.ts';
 import { ByteBudget } from '../byte-budget.ts';
 import { ClosedStreams } from './closed-streams.ts';
+import type { ConnectionEvents } from './connection-events.ts';
 import { ConnectionError, ErrorCode, errorCodeName } from './error-code.ts';
 import {
   clientPreface,
@@ -23,7 +24,6 @@ import {
 import { FrameReceiver } from './frame-receiver.ts';
 import { FrameSplitter } from './frame-splitter.ts';
 import { type HeaderField, makeField } from './header-field.ts';
-import type { RequestHead } from './header-rules.ts';
 import { encodeStateless, HpackEncoder, type RepeatedFields } from './hpack-encoder.ts';
 import { tableBytesDefault } from './hpack-table.ts';
 import type { Http2Limits } from './limits.ts';
@@ -31,37 +31,6 @@ import { PeerSettings } from './peer-settings.ts';
 import { PingPolicy } from './ping-policy.ts';
 import { Sender } from './sender.ts';
 import { type AbortCause, Http2Stream, type StreamHost, type StreamReceiver, silentReceiver } from './stream.ts';
-
-/** The events that the surrounding layers receive from a connection. */
-export interface ConnectionEvents {
-  /**
-   * Server: a well-formed request has begun; returns the receiver for the rest of it. Called in
-   * order of arrival.
-   */
-  request(stream: Http2Stream, head: RequestHead, endStream: boolean): StreamReceiver;
-  /** The peer's first SETTINGS have arrived: the handshake is complete. */
-  ready(): void;
-  /**
-   * Client: a stream has ended, or the peer's SETTINGS have changed, so `mayOpen` may be true now.
-   */
-  streamsFreed(): void;
-  /**
-   * No new streams from now on: either GOAWAY (excluded streams are aborted next), or there are no
-   * ids left.
-   */
-  exhausted(code: number, message: string): void;
-  /**
-   * There are bytes to write, and no `receive` is running that would be followed by a flush anyway.
-   */
-  flushWanted(mayWait?: boolean): void;
-  /**
-   * No more events will follow. Write the rest of `takeOutput` (a GOAWAY) before closing the
-   * socket.
-   */
-  closed(cause: AbortCause): void;
-  /** Without this, a PING is answered at once. One that follows our data is no keepalive, but may measure bandwidth. */
-  readonly pinged?: ((answer: () => void, isKeepalive: boolean) => void) | undefined;
-}
 
 export interface ConnectionOptions {
   readonly role: 'server' | 'client';

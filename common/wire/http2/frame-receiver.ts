@@ -3,20 +3,20 @@
 // that we send on our own initiative in connection.ts.
 
 import { TokenBucket } from '../../runtime/limits/token-bucket.ts';
-import type { Http2Connection } from './connection.ts';
 import { ConnectionError, ErrorCode, frameSizeError, protocolError } from './error-code.ts';
 import { Flag, FrameType, paddingOf, readUint32, windowMax } from './frame.ts';
 import type { FrameSink } from './frame-splitter.ts';
 import { HeaderReceiver } from './header-receiver.ts';
 import { unknownLength } from './header-rules.ts';
 import type { Http2Limits } from './limits.ts';
+import type { ReceivingConnection } from './receiving-connection.ts';
 import type { Http2Stream } from './stream.ts';
 
 /** Credit returned at a time on a stream whose reader is slow. */
 const pausedCreditBytes = 1024;
 
 export class FrameReceiver implements FrameSink {
-  readonly #connection: Http2Connection;
+  readonly #connection: ReceivingConnection;
   readonly #limits: Http2Limits;
   readonly #headers: HeaderReceiver;
   readonly #resets: TokenBucket;
@@ -26,7 +26,7 @@ export class FrameReceiver implements FrameSink {
   /** The connection's receive window, and the part of it that was used but not credited yet. */
   #window: number;
   #uncredited = 0;
-  constructor(connection: Http2Connection, limits: Http2Limits, nowMs: number) {
+  constructor(connection: ReceivingConnection, limits: Http2Limits, nowMs: number) {
     this.#connection = connection;
     this.#limits = limits;
     this.#headers = new HeaderReceiver(connection, limits);

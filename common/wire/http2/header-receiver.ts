@@ -2,17 +2,17 @@
 // and handles them as a request, a response, or trailers (RFC 9113 sections 4.3 and 8.1).
 // header-rules.ts checks whether they are well-formed.
 
-import type { Http2Connection } from './connection.ts';
 import { ConnectionError, ErrorCode, frameSizeError, protocolError } from './error-code.ts';
 import { Flag, paddingOf } from './frame.ts';
 import type { HeaderField } from './header-field.ts';
 import { parseRequest, parseResponse, type RequestHead, unknownLength, validTrailers } from './header-rules.ts';
 import { HpackDecoder } from './hpack-decoder.ts';
 import type { Http2Limits } from './limits.ts';
+import type { ReceivingConnection } from './receiving-connection.ts';
 import type { Http2Stream } from './stream.ts';
 
 export class HeaderReceiver {
-  readonly #connection: Http2Connection;
+  readonly #connection: ReceivingConnection;
   readonly #limits: Http2Limits;
   readonly #decoder: HpackDecoder;
   readonly #assembler: HeaderAssembler;
@@ -23,7 +23,7 @@ export class HeaderReceiver {
   #lastFields: readonly HeaderField[] | undefined = undefined;
   #lastHead: RequestHead | undefined = undefined;
 
-  constructor(connection: Http2Connection, limits: Http2Limits) {
+  constructor(connection: ReceivingConnection, limits: Http2Limits) {
     this.#connection = connection;
     this.#limits = limits;
     this.#decoder = new HpackDecoder(limits);

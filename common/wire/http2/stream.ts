@@ -4,7 +4,7 @@
 import { ErrorCode } from './error-code.ts';
 import type { HeaderField } from './header-field.ts';
 import type { ResponseHead } from './header-rules.ts';
-import type { Sender } from './sender.ts';
+import type { OutputBuffer } from './output-buffer.ts';
 
 /**
  * With more queued bytes than this, a stream is not writable; below the lower mark it is writable
@@ -55,10 +55,22 @@ export interface AbortCause {
   readonly unprocessed: boolean;
 }
 
+/** sender.ts describes these. */
+interface StreamSender {
+  readonly output: OutputBuffer;
+  readonly crowded: boolean;
+  readonly overloaded: boolean;
+  holdsBack(stream: Http2Stream): boolean;
+  writeHeaders(stream: Http2Stream, block: Buffer, endStream: boolean): void;
+  reserveData(stream: Http2Stream, length: number, endStream: boolean, mayWait?: boolean): number;
+  queueData(stream: Http2Stream, data: Buffer, ending: 'end' | undefined): void;
+  discard(stream: Http2Stream): void;
+}
+
 /** The part of the connection that a stream needs. */
 export interface StreamHost {
   readonly role: 'server' | 'client';
-  readonly sender: Sender;
+  readonly sender: StreamSender;
   /** Server: a complete request has arrived, or a response has begun. */
   hasServed: boolean;
   /** Both sides have ended, or either has reset. */

@@ -4,11 +4,7 @@
 // Worked example: `tags: [v16]`, and a passing check with `tag: primary` -> the record has the tags `v16` and
 // `primary`. `checkedTags` gives `primary`, and `fixedTags` gives `v16`.
 
-import type { Instance, InstanceCheck } from './instance.ts';
-
-export interface TagCheck extends InstanceCheck {
-  readonly tag: string;
-}
+import type { Instance, TagCheck } from './instance.ts';
 
 type Tagged = Pick<Instance, 'tags' | 'tagChecks'>;
 

@@ -11,9 +11,9 @@ import { declareRecord } from '../declaration.ts';
 import { withLease } from '../lifetimes.ts';
 import { labelProblem, quoted, serviceOctetsMax } from '../names/dns-label.ts';
 import { isSyncNode, nodeNameProblem } from '../names/node-name.ts';
-import type { TagCheck } from './checked-tags.ts';
 import { parseConsulDetails } from './consul-details.ts';
 import { parseHoldTerms } from './hold-terms.ts';
+import type { TagCheck } from './instance.ts';
 import {
   checkOutputCharsMax,
   checkStatuses,

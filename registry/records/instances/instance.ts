@@ -2,11 +2,14 @@
 // whether discovery may return it. instance-value.ts parses stored values; key-layout.ts maps keys
 // to instances.
 
-import type { TagCheck } from './checked-tags.ts';
 import { type ConsulDetails, consulDetails } from './consul-details.ts';
 import { type HoldTerms, holdTerms } from './hold-terms.ts';
 import { type Locality, locality } from './locality.ts';
 import { type NamedPorts, namedPorts } from './named-ports.ts';
+
+export interface TagCheck extends InstanceCheck {
+  readonly tag: string;
+}
 
 export const checkStatuses = ['passing', 'warning', 'critical'] as const;
 export type CheckStatus = (typeof checkStatuses)[number];
