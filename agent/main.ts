@@ -4,6 +4,7 @@
 // cluster is available.
 
 import { hostname } from 'node:os';
+import { MachineMemory } from '../access/clones/machine-memory.ts';
 import type { JoinedAccess } from '../access/join/joined-host.ts';
 import { fetchKeys } from '../access/login/fetch-keys.ts';
 import { OpenSockets } from '../common/client/endpoints/open-sockets.ts';
@@ -50,7 +51,6 @@ import { udpPorts } from './publish/udp-ports.ts';
 import { healthReader } from './read-health.ts';
 import { RegistryReader } from './registry-reader.ts';
 import { type ApiParts, serveApi } from './serve-api.ts';
-import { MachineMemory } from './store/machine-memory.ts';
 import { postJson } from './webhooks/post-json.ts';
 import { startWebhooks } from './webhooks/webhooks.ts';
 

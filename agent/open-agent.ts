@@ -1,6 +1,7 @@
 // Puts together the part of an agent that registers services: their table, the data directory and
 // the registrar. It opens no port and touches no real resource, so the simulator runs it as it is.
 
+import type { MachineMemory } from '../access/clones/machine-memory.ts';
 import { atMost } from '../common/runtime/at-most.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
@@ -15,7 +16,6 @@ import type { FileContent } from './definitions/definition-files.ts';
 import { AgentMemory } from './publish/agent-memory.ts';
 import { HostDrains } from './publish/host-drains.ts';
 import { recoverRegistrations } from './sources/registry-source.ts';
-import type { MachineMemory } from './store/machine-memory.ts';
 
 /** How long a stopping agent waits for the cluster to remove its registrations. */
 const revokeTimeoutMs = 3000;

@@ -73,7 +73,7 @@ const order: Readonly<Record<string, string>> = {
   dashboard: 'keys|usage page',
   registry:
     'records sites kv presence sweep keeper journal catalog publish|resolve|follow usage direct queries overview',
-  access: 'trust acl login sign-on etcd-roles identity join',
+  access: 'trust acl login sign-on etcd-roles clones identity join',
   network: 'nft virtual|intentions bystanders',
   agent:
     'checks definitions store docker state publish kv sources requests webhooks|queries|forward|external|events|monitoring acl api exec',
@@ -271,7 +271,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['server/join/keeper-worker.ts', 'the thread of the keeper'],
   ['cli/settings/own-machine.ts', 'the process table, and the files of a joined machine'],
   ['cli/join/node-reset.ts', 'the files of a joined machine'],
-  ['cli/join/shared-registrations.ts', 'the files of a host'],
+  ['access/clones/forget-machine.ts', 'the files of a host'],
   ['common/runtime/disk/directory-user.ts', 'the process table'],
   ['dashboard/page-files.ts', 'the files of the dashboard'],
   ['server/node-tls.ts', 'certificates that the node makes'],

@@ -2,6 +2,7 @@
 // name of the host, or of a service. Later, it ends those of the definitions that were removed while their instances
 // were not registered, and those of the former names. The keeper ends all others (registry/DESIGN.md).
 
+import type { MachineMemory } from '../../access/clones/machine-memory.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { Task, type TaskEnvironment, untilDone } from '../../common/runtime/tasks/task.ts';
 import { unless } from '../../common/wire/api/errors.ts';
@@ -20,7 +21,6 @@ import { serviceNames } from '../../registry/records/instances/instance.ts';
 import { instanceKey, nodeKey } from '../../registry/records/layouts/key-layout.ts';
 import type { SourcedService } from '../definitions/definition-files.ts';
 import type { ServiceTable } from '../state/service-table.ts';
-import type { MachineMemory } from '../store/machine-memory.ts';
 
 const pauseMs = 1_000;
 /** An instance or a node that is still registered after so many pauses belongs to somebody else. */

@@ -3,7 +3,8 @@
 
 import { existsSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { machineFile } from '../../access/identity/saved-machine.ts';
+import { forgetMachine, registrationsFile } from '../../access/clones/forget-machine.ts';
+import { machineFile } from '../../access/clones/saved-machine.ts';
 import { readEnvironmentFile } from '../../common/files/environment-file.ts';
 import { parseSelector } from '../../common/host/address-selector.ts';
 import { runTool } from '../../common/host/run-tool.ts';
@@ -15,7 +16,6 @@ import { usageError } from '../service-arguments.ts';
 import { hostSettingsPath } from '../settings/host-settings.ts';
 import { packageData } from '../settings/own-machine.ts';
 import { defineVerb, textFlag, type Verb } from '../verb.ts';
-import { forgetMachine, registrationsFile } from './shared-registrations.ts';
 
 const roles = ['host', 'agent', 'dns', 'proxy'];
 /** Every other file of a data directory may be about this one machine, or tell the readers of an image about the cluster. */

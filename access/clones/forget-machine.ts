@@ -5,18 +5,13 @@ import { chownSync, existsSync, readFileSync, statSync, writeFileSync } from 'no
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import {
-  addressName,
-  machineFile,
-  type SavedMachine,
-  savedMachineSchema,
-} from '../../access/identity/saved-machine.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
 import { DurableMap } from '../../common/runtime/disk/durable-map.ts';
 import { realDisk } from '../../common/runtime/disk/real-disk.ts';
 import { objectIn, parseJson } from '../../common/runtime/json-in.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import { addressName, machineFile, type SavedMachine, savedMachineSchema } from './saved-machine.ts';
 
 export const registrationsFile = 'registrations.log';
 

@@ -1,7 +1,10 @@
 // Keeps the file that says on which machine, and under which name, the data directory was used last. From it, an
 // agent knows its former name, or the addresses of the machine of which it is a copy.
-// access/identity/saved-machine.ts decides.
+// saved-machine.ts decides.
 
+import { attempt } from '../../common/runtime/attempt.ts';
+import { parseJson } from '../../common/runtime/json-in.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import {
   addressName,
   isSameMachine,
@@ -9,13 +12,17 @@ import {
   originalsOfCopy,
   type SavedMachine,
   savedMachineSchema,
-} from '../../access/identity/saved-machine.ts';
-import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
-import { type DataFiles, parseSaved } from './data-files.ts';
+} from './saved-machine.ts';
 
 const lookEveryMs = 5_000;
 /** A host of containers may have hundreds, which come and go. The machine's own come first. */
 const addressesMax = 64;
+
+/** Of the data directory. */
+interface DataFiles {
+  read(name: string): Promise<string | undefined>;
+  write(name: string, text: string): Promise<unknown>;
+}
 
 export interface Machine {
   readonly node: string;
@@ -42,8 +49,9 @@ export class MachineMemory {
   #text: string | undefined;
 
   static async open(files: DataFiles, machine: Machine, environment: TaskEnvironment): Promise<MachineMemory> {
-    const warning = 'cannot read on which machine --data-dir was used last';
-    const saved = parseSaved(await files.read(machineFile), environment.log, warning, savedMachineSchema);
+    const text = await files.read(machineFile);
+    const saved = text === undefined ? undefined : attempt(() => parseJson(savedMachineSchema, text));
+    if (text !== undefined && !saved) environment.log.warn('cannot read on which machine --data-dir was used last');
     return new MachineMemory({ files, machine, saved }, environment);
   }
 
