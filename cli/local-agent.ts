@@ -86,8 +86,7 @@ export function openLocalAgent(env: Variables, named?: EndpointAddress): LocalAg
   const isSecure = scheme === 'https' || /^(1|t|true)$/i.test(env.CONSUL_HTTP_SSL ?? '');
   const files = { cacert, cert, key, insecureSkipTlsVerify: false };
   const tls = isSecure ? readClientTls(files, { flags: tlsVariables }) : undefined;
-  const stranger = (): Error =>
-    new NoAgent(`the agent at ${url} cannot read the registry for you, which needs Rollcall 0.4.0 or later`);
+  const stranger = (): Error => new NoAgent(`the agent at ${url} is not one of Rollcall`);
   const request: LocalAgent['request'] = async ({ timeoutMs = defaultTimeoutMs, ...rest }) => {
     const { headers, status, text } = await fetchText({
       ...rest,

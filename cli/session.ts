@@ -24,7 +24,6 @@ import type { Call } from '../common/wire/api/call.ts';
 import type { Senses } from '../network/bystanders/bystanders.ts';
 import type { Reach, testPort } from '../registry/keeper/tcp-reach.ts';
 import { withFormatGuard } from '../registry/records/format-guard.ts';
-import { manualWords, scriptWords, type Wording } from '../registry/records/names/wording.ts';
 import type { DatacenterRecord } from '../registry/records/routing/datacenter-record.ts';
 import type { RemoteAccess } from '../registry/sites/site-access.ts';
 import type { LocalAgent } from './local-agent.ts';
@@ -110,9 +109,6 @@ export interface Session extends SessionEnvironment {
   /** Present if `client` reads through it. */
   readonly agent?: LocalAgent | undefined;
   readonly printer: Printer;
-  /** For stdout and for stderr: the manual's on a terminal, and otherwise those that scripts depend on. */
-  readonly words: Wording;
-  readonly errorWords: Wording;
   /** A call with the deadline of --command-timeout, or with its own. */
   call(timeoutMs?: number): Call;
   close(): Promise<void>;
@@ -135,7 +131,6 @@ export function createSession(
   { agent, global, endpoints, credentials, problem, usesRegistry = false }: SessionOptions,
 ): Session {
   const printer = createPrinter(global.writeOut, { hex: global.hex, out: environment.out });
-  const { terminals } = environment.out;
   const clients: ClusterClient[] = [];
   let sharedTls: ClientTls | undefined;
   const ownTls = (): ClientTls => {
@@ -179,8 +174,6 @@ export function createSession(
       return knownEndpoints();
     },
     printer,
-    words: terminals?.stdout && printer.format !== 'json' ? manualWords : scriptWords,
-    errorWords: terminals?.stderr ? manualWords : scriptWords,
     get client() {
       shared ??= usesRegistry
         ? withFormatGuard(connect(knownEndpoints()), {

@@ -26,7 +26,6 @@ import { entriesOf } from '../registry/records/intentions/intention-change.ts';
 import type { JournalEntry } from '../registry/records/journal/journal-entry.ts';
 import { servicePrefix } from '../registry/records/layouts/key-layout.ts';
 import { labelOfService } from '../registry/records/names/dns-label.ts';
-import { manualWords } from '../registry/records/names/wording.ts';
 import { asAnswered } from '../registry/resolve/selector.ts';
 import type { Trouble } from '../registry/usage/troubles.ts';
 import type { InstanceAction } from './instance-actions.ts';
@@ -64,7 +63,6 @@ export function serviceDetails(question: DetailsQuestion): Omit<ServiceDetails, 
       instance: member.instance,
       leaseId: leases.get(member.instance.slot),
       isUnchecked: isUnchecked(member),
-      words: manualWords,
     })),
     entries,
     failed,

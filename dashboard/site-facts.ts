@@ -4,7 +4,6 @@
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import { emptySelection } from '../registry/catalog/selection.ts';
 import { isServing } from '../registry/records/instances/instance.ts';
-import { manualWords } from '../registry/records/names/wording.ts';
 import { tierName } from '../registry/records/routing/nearest-tier.ts';
 import { everyService } from '../registry/records/routing/routing-keys.ts';
 import { policyText } from '../registry/records/routing/service-policy.ts';
@@ -30,7 +29,7 @@ export function siteFacts(catalog: Catalog, resolver: Resolver | undefined, nowM
     })),
     policies: [...policies].slice(0, rowsMax).map(([service, policy]) => ({
       service,
-      text: policy === undefined ? 'cannot be read' : policyText(policy, manualWords),
+      text: policy === undefined ? 'cannot be read' : policyText(policy),
     })),
     moved: resolver === undefined ? [] : movedServices(catalog, resolver),
   };

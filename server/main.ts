@@ -42,6 +42,7 @@ import { listenAddress, metricsAddress } from './listen-address.ts';
 import { ServerMetrics } from './metrics/server-metrics.ts';
 import { addV2StatsRoutes } from './metrics/v2-stats-routes.ts';
 import { type CoreNode, openCoreNode } from './node/core-node.ts';
+import { migrateRoles } from './node/migrate-roles.ts';
 import { startSweep } from './node/start-sweep.ts';
 import { openListenerTls, openPeerTls } from './node-tls.ts';
 import { type OpenedAudit, openAuditLog } from './open-audit-log.ts';
@@ -266,8 +267,10 @@ function running(
   { node, transport, served, pages, peers, dashboard, joined, unfollow }: Parts,
 ): RunningMember {
   const sweep = startSweep(node, environment);
+  const migration = migrateRoles(node, environment);
   const stop = async (): Promise<void> => {
     sweep.close();
+    void migration.stop();
     await joined?.close();
     await node.handOver();
     // A single member leaves its listening sockets with systemd, so clients wait for its next process.

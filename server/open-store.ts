@@ -22,7 +22,7 @@ export interface NodeFiles {
   /** Passed on to the core node as they are. */
   readonly forNode: Pick<
     CoreNodeOptions,
-    'store' | 'openNextStore' | 'openInterruptedStore' | 'openSpool' | 'recordAuthentication' | 'recordBackup'
+    'store' | 'openNextStore' | 'openInterruptedStore' | 'openSpool' | 'recordBackup'
   >;
   readonly walPath: string;
   readonly forceMark: ForceMark;
@@ -59,7 +59,6 @@ export async function openStore(config: ServerConfig, metrics: ServerMetrics): P
           return next === null ? null : { store: next.store, commit: () => directory.switchTo(next.generation) };
         },
         openSpool: () => openSpoolFile(directory.spoolPath),
-        recordAuthentication: (isOn) => directory.recordAuthentication(isOn),
         recordBackup: (atMs) => lastBackup.record(atMs),
       },
       walPath,

@@ -12,10 +12,8 @@ import type { ServerMetrics } from './metrics/server-metrics.ts';
 import type { CoreNode } from './node/core-node.ts';
 import type { CoreNodeOptions } from './node/core-node-options.ts';
 import type { ServerConfig } from './options/server-config.ts';
-import { authProtocol } from './peer/handshake.ts';
 import { defaultPeerLimits } from './peer/limits.ts';
 import { PeerTransport } from './peer/peer-transport.ts';
-import { peerProtocol } from './peer/transport-options.ts';
 import { webSocketDial } from './peer/web-socket.ts';
 
 export interface PeerLinksOptions {
@@ -64,10 +62,7 @@ export class PeerLinks {
         isRemoved: (id) => node.membership.isRemoved(id),
       });
     };
-    const updateProtocol = (): void => transport.requireProtocol(node.hasUsers ? authProtocol : peerProtocol.min);
     node.membership.onChange(update);
-    node.onUsersChange(updateProtocol);
-    updateProtocol();
     update();
     this.#transport = transport;
     metrics.peers.observe(transport, node.identity.memberId);

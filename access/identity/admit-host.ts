@@ -85,9 +85,9 @@ function otherUse({ isReader, sync }: TokenRecord, node: string): JoinRefused | 
   );
 }
 
-/** The record follows what the host uses, because an answer may not arrive. 0.3.0 does not say what that is. */
-function renew({ request, signer }: HostCase, host: HostRecord): HostStep {
-  const used = request.uses ?? (request.canChangeKey === true ? host.signer : signer);
+/** The record follows what the host uses, because an answer may not arrive. */
+function renew({ request }: HostCase, host: HostRecord): HostStep {
+  const used = request.uses ?? host.signer;
   return used === host.signer
     ? { sign: host }
     : { writes: { [hostRecords.key(request.node)]: { ...host, signer: used } } };
@@ -96,7 +96,7 @@ function renew({ request, signer }: HostCase, host: HostRecord): HostStep {
 function changeToken(facts: HostCase, token: ShownToken, host: HostRecord): Change {
   const [{ mayBeCopy, node }, { role }] = [facts.request, facts];
   if (!isValid(token)) throw token;
-  // The token of a copy must not change the rights of its original. The lease of an earlier boot or release ends soon.
+  // The token of a copy must not change the rights of its original. The lease of an earlier boot ends soon.
   if (mayBeCopy)
     throw new JoinRefused(`this machine may be a copy of "${node}"; "rollcall node reset" makes it a new host`);
   if (facts.request.home !== undefined && facts.agents.some(({ home }) => home !== facts.request.home))
@@ -118,8 +118,7 @@ function welcome(facts: HostCase, token: ShownToken): HostStep {
   if (!isValid(token)) throw token;
   if (isSyncNode(node)) return succeedSync(facts, token);
   // A thief may have a copy of the key that has lost its name.
-  const wasRemoved =
-    request.canChangeKey === true && [...records.removals.values()].some((removed) => removed.key === key);
+  const wasRemoved = [...records.removals.values()].some((removed) => removed.key === key);
   if (uses !== undefined || wasRemoved) throw new JoinRefused('this host must join with a new key', 'new-key');
   const isIncumbent = facts.ownsByHand && records.namesakes(node).length === 0;
   if (!isIncumbent || !facts.live.includes(node)) refuseLive(facts);

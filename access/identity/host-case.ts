@@ -78,7 +78,7 @@ export function belongsToOther(node: string, other: string): JoinRefused {
   );
 }
 
-/** Whether the caller's key is in use on another machine. Undefined if an older release leaves that open. */
+/** Whether the caller's key is in use on another machine. Undefined if no lease tells. */
 export function hasTwin({ agents, request: { home } }: HostCase): boolean | undefined {
   if (home === undefined) return undefined;
   if (agents.some((agent) => (agent.home ?? home) !== home)) return true;

@@ -23,7 +23,6 @@ const renameEveryMs = 10_000;
 /** A thief must not get rid of the stolen name by renaming the host again and again. */
 const formerNamesMax = 32;
 const formerNameKeptMs = 30 * 86_400_000;
-const withoutKey = 'if it runs release 0.3.0, remove "tls" from its data directory';
 
 /** `holder` is the name that the key has. */
 export function moveHost(facts: HostCase, token: ShownToken, holder: string): HostStep {
@@ -38,10 +37,9 @@ export function moveHost(facts: HostCase, token: ShownToken, holder: string): Ho
   // With a new key, the original would leave what an operator has granted it to its copy.
   const isReturn = earlier === 'taken' && !isTakenByOther(facts, holder);
   if (!isSameMachine && !isReturn && isValid(token)) {
-    throw new JoinRefused(`this host has the key of "${holder}", and needs a new one; ${withoutKey}`, 'new-key');
+    throw new JoinRefused(`this host has the key of "${holder}", and needs a new one`, 'new-key');
   }
-  const copy = 'if it is a copy of that machine, it needs a valid token';
-  const remedy = request.uses === undefined ? `${copy}; ${withoutKey}` : copy;
+  const remedy = 'if it is a copy of that machine, it needs a valid token';
   if (earlier === undefined || earlier === 'copy')
     throw new JoinRefused(`this host has the key of "${holder}"; ${remedy}`);
   if ((!isSameMachine || hasTwin(facts) === undefined) && !isReturn && live.includes(holder)) {
@@ -78,7 +76,7 @@ function earlierKind(facts: HostCase, { formerNames = [] }: HostRecord): FormerN
   if (formerNode !== undefined) return 'left';
   const kind = formerNames.find(({ name }) => name === node)?.kind;
   if (kind === 'copy' && isRestored(facts)) return 'left';
-  // It has a certificate for the name, but a backup or 0.3.0 has no record of that.
+  // It has a certificate for the name, but a backup has no record of that.
   return kind ?? (uses === undefined ? undefined : 'left');
 }
 

@@ -114,10 +114,7 @@ export class JoinedHost implements JoinedAccess {
 
   /** See `RightsRequest.guarded`. */
   askForGuardRights(names: readonly string[]): Promise<PermissionsAnswer> {
-    return this.#askForRights([], names).catch((error: unknown) => {
-      const isOlder = messageOf(error).includes('services: expected a list');
-      throw isOlder ? new Error('intentions need core nodes of 0.5.0 or newer; upgrade them first') : error;
-    });
+    return this.#askForRights([], names);
   }
 
   #askForRights(services: readonly string[], guarded?: readonly string[]): Promise<PermissionsAnswer> {

@@ -23,7 +23,7 @@ export const joinPaths = {
 export interface AuthoritiesAnswer {
   /** PEM, the newest first. */
   readonly certificates: readonly string[];
-  /** The `Generation.cross` of each. Absent in the answers of 0.3.0. */
+  /** The `Generation.cross` of each. */
   readonly crosses?: readonly (string | null)[];
   readonly nowMs: number;
 }
@@ -41,20 +41,20 @@ export interface HostRequest {
   readonly secret?: string | undefined;
   /** Instead of `secret`: the token that this host has joined with. It does not undo a removal. */
   readonly usedSecret?: string | undefined;
-  /** `HostAnswer.signer` and `clusterId` of the certificate that it uses for this key. 0.3.0 sends neither. */
+  /** `HostAnswer.signer` and `clusterId` of the certificate that it uses for this key. */
   readonly uses?: string | undefined;
   readonly clusterId?: string | undefined;
   /** The last `HostAnswer.tokenTurn`. With any other than that of its record, the token changes nothing. */
   readonly tokenTurn?: number | undefined;
   /** An earlier process has shown another token, and that request may still be on its way. */
   readonly endsTurn?: boolean | undefined;
-  /** It follows a refusal of the kind `new-key`. 0.3.0 does not. */
+  /** Only core nodes of 0.7.0 read it. */
   readonly canChangeKey?: boolean | undefined;
   /** The name under which this key has joined, if the host has been renamed. */
   readonly formerNode?: string | undefined;
   /** The process that ran as `formerNode` has ended, although its lease may still be there. */
   readonly isFormerOver?: boolean | undefined;
-  /** The `DataHome.id` of the caller, which the records of its own leases have too. No host before 0.7.0 sends it. */
+  /** The `DataHome.id` of the caller, which the records of its own leases have too. */
   readonly home?: string | undefined;
   /** `HostState.mayBeCopy`. */
   readonly mayBeCopy?: boolean | undefined;
@@ -76,7 +76,7 @@ export const hostAnswerSchema = v.object({
   /** `HostRights.services`. */
   services: field.list(v.string()),
   endpoints: field.list(v.string()),
-  /** The token whose rights it has. This and the following are absent in the answers of 0.3.0. */
+  /** The token whose rights it has. */
   tokenId: field.optionalString,
   tokenTurn: field.optionalNumber,
   /** The `signer` that the cluster knows the host to use. */
@@ -91,7 +91,7 @@ export type HostAnswer = field.Value<typeof hostAnswerSchema>;
 export interface ReaderRequest extends Pick<HostRequest, 'node' | 'secret' | 'uses'> {
   /** The public key of those hosts, in PEM. The caller's own key is only for this route. */
   readonly delegate: string;
-  /** The key that it replaces counts until the next request. 0.4.0 ignores this. */
+  /** The key that it replaces counts until the next request. */
   readonly keepsFormer?: boolean | undefined;
 }
 
@@ -133,7 +133,7 @@ export interface CoreRequest {
 export const coreAnswerSchema = v.object({
   authority: authoritySchema,
   keys: field.dictionary(v.string()),
-  /** The digests of the keys of the members, by their ids in hex. Absent in the answers of 0.3.0. */
+  /** The digests of the keys of the members, by their ids in hex. */
   roster: field.omittable(field.dictionary(v.string())),
   endpoints: field.list(v.string()),
   /** For a node without data. Ids are in hex. */

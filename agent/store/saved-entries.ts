@@ -3,19 +3,14 @@
 // entries are added once somebody has corrected its owner. `unsaved` is for the next agent, which
 // would otherwise believe an old file.
 
-import { join } from 'node:path';
 import { withDeadline } from '../../common/runtime/at-most.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import type { Disk } from '../../common/runtime/disk/disk.ts';
 import { DurableMap } from '../../common/runtime/disk/durable-map.ts';
-import { messageOf } from '../../common/runtime/error-text.ts';
-import { isMapping } from '../../common/runtime/parsed-values.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import type { UnsavedChanges, UnsavedState } from '../../registry/records/nodes/agent-memory.ts';
-import type { DefinitionFields } from '../definitions/service-definition.ts';
 import type { DataFiles } from './data-files.ts';
+import { moveServiceFiles } from './format-1.ts';
 import { entryKey, type RegistrationStore, registrationsFile } from './registration-store.ts';
-import { withoutFilledDefaults } from './version-0-1.ts';
 
 /** A client waits for the disk at most this long; the change is saved later. */
 const patienceMs = 5_000;
@@ -262,39 +257,4 @@ export class SavedEntries implements RegistrationStore {
       if (state === 'removed') this.#forget(key);
     }
   }
-}
-
-interface ServiceFilesOptions {
-  readonly dataDir: string;
-  readonly disk: Disk;
-  readonly address01: string | undefined;
-  /** Resolves with whether the service is on disk. */
-  readonly save: (id: string, fields: DefinitionFields) => Promise<boolean>;
-}
-
-/**
- * Earlier versions stored each service in a file of its own, `services/HASH.json`. This moves them to the present
- * store. A file that cannot be read is reported and stays where it is. Returns lines for the log.
- */
-async function moveServiceFiles({ dataDir, disk, address01, save }: ServiceFilesOptions): Promise<readonly string[]> {
-  const directory = join(dataDir, 'services');
-  const names = await disk.list(directory).catch(() => []);
-  const problems: string[] = [];
-  for (const name of names.filter((each) => each.endsWith('.json')).sort()) {
-    const path = join(directory, name);
-    try {
-      const { id, fields } = serviceIn((await disk.read(path)).toString());
-      if (await save(id, withoutFilledDefaults(fields, address01))) await disk.remove(path);
-    } catch (error) {
-      problems.push(`services/${name}: cannot be moved to the present format: ${messageOf(error)}`);
-    }
-  }
-  return problems;
-}
-
-function serviceIn(text: string): { readonly id: string; readonly fields: DefinitionFields } {
-  const fields: unknown = JSON.parse(text);
-  const id = isMapping(fields) ? (fields.id ?? fields.service) : undefined;
-  if (!isMapping(fields) || typeof id !== 'string') throw new Error('it does not define a service');
-  return { id, fields };
 }

@@ -7,12 +7,10 @@ import { printableLine } from '../../common/printable-text.ts';
 import type { JournalEntry } from '../../registry/records/journal/journal-entry.ts';
 import {
   causeCharsMax,
-  causeIn,
   changeWords,
   namesInstance,
   subjectText,
 } from '../../registry/records/journal/journal-entry.ts';
-import { manualWords } from '../../registry/records/names/wording.ts';
 
 const linesMax = 10;
 /** Slack splits a message above 4,000 characters, also within a code span. This leaves room for the last line. */
@@ -39,7 +37,7 @@ function lineOf(entry: JournalEntry): string {
       ? `${before} → ${after}`
       : event.replaceAll('-', ' ') + (event === 'registered' && kind === 'instance' ? ` as ${after}` : '');
   const times = count > 1 ? ` (${count} changes)` : '';
-  return `${subject}${place}: ${what}${times}${cause === '' ? '' : `: ${code(causeIn(manualWords, entry), causeCharsMax)}`}`;
+  return `${subject}${place}: ${what}${times}${cause === '' ? '' : `: ${code(entry.cause, causeCharsMax)}`}`;
 }
 
 function code(text: string, charsMax: number): string {

@@ -4,13 +4,11 @@ import { type FileFinding, findingText } from '../../common/files/file-finding.t
 import { ExitError, exitCodes, failure } from '../exit-error.ts';
 import { firstLines } from '../format/first-lines.ts';
 import { deployerOf, roleAdvice } from '../role-advice.ts';
-import { warnOfOldHosts } from '../rules/alias-checks.ts';
-import { warnOfOldReaders } from '../rules/rules-output.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, durationFlag, flag, type Invocation, listFlag, type Verb } from '../verb.ts';
 import { checkLatestCallers, confirmIntentions } from './intention-steps.ts';
-import { changeOf, placeIn, planOf, type ServicePlan } from './plan.ts';
+import { placeIn, planOf, type ServicePlan } from './plan.ts';
 import { at, checkPlans, type Objection } from './plan-checks.ts';
 import { deniedChanges, writePlans } from './plan-writer.ts';
 import { sectionOf } from './settings.ts';
@@ -109,8 +107,6 @@ async function applyFiles(
     throw new ExitError(error.exitCode, `${error.message}; ${advice}`, { cause: error.cause });
   }
   report.say(`${counted(plans)} changed`);
-  if (plans.some((plan) => changeOf(plan, 'rules')?.value)) await warnOfOldReaders(session);
-  if (plans.some((plan) => changeOf(plan, 'alias')?.value)) await warnOfOldHosts(session);
   await confirm();
   return 0;
 }

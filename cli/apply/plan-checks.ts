@@ -19,7 +19,7 @@ import { UsageIndex } from '../../registry/usage/callers.ts';
 import { ExitError } from '../exit-error.ts';
 import { listed } from '../format/columns.ts';
 import { cutTexts, guardingMs, pollMs } from '../intentions/enforce.ts';
-import { entryOf, readDeclaredCallers, requireJoining, requireRelease } from '../intentions/input-checks.ts';
+import { entryOf, readDeclaredCallers, requireJoining } from '../intentions/input-checks.ts';
 import { standingOf } from '../intentions/standing.ts';
 import { readAllLayouts } from '../reads/all-layouts.ts';
 import { readGuardRecords } from '../reads/guard-read.ts';
@@ -189,7 +189,6 @@ async function checkIntentions(
   const created = written.find(({ stored }) => stored.rows.intention === undefined);
   try {
     if (written.length > 0) await requireJoining(session);
-    if (created !== undefined) await requireRelease(session, created.service);
   } catch (error) {
     if (!(error instanceof ExitError) || error.cause !== undefined) throw error;
     return at(placeIn(created ?? written[0]!, 'intention'), 'error', [error.message]);

@@ -6,9 +6,8 @@ import { everyService, policyName } from '../../registry/records/routing/routing
 import { aliasRecords } from '../../registry/records/routing/service-alias.ts';
 import { policyRecords } from '../../registry/records/routing/service-policy.ts';
 import { rulesRecords } from '../../registry/records/routing/service-rules.ts';
-import { ifAllowed } from '../exit-error.ts';
 import { readRows } from '../reads/registry-read.ts';
-import { roleAdvice, withRoleAdvice } from '../role-advice.ts';
+import { withRoleAdvice } from '../role-advice.ts';
 import type { Session } from '../session.ts';
 import type { ServiceRecords, SettingKind } from './settings.ts';
 
@@ -35,13 +34,7 @@ export async function readStoredSettings(session: Session): Promise<ReadonlyMap<
   let revision = 0;
   for (const kind of kindNames) {
     const { prefix } = settingKinds[kind];
-    const reading = readRows(session, prefix, revision);
-    // The roles that releases up to 0.6.0 have granted lack the aliases, and must keep working.
-    const read = await (kind === 'alias' ? ifAllowed(reading) : withRoleAdvice(reading, 'viewer'));
-    if (read === undefined) {
-      session.out.complain(`Warning: this user may not read aliases, so they are left out; ${roleAdvice('viewer')}`);
-      continue;
-    }
+    const read = await withRoleAdvice(readRows(session, prefix, revision), 'viewer');
     revision ||= read.revision;
     for (const row of read.rows) {
       const name = row.key.toString().slice(prefix.length);

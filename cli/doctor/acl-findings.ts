@@ -11,7 +11,6 @@ import type { ReaderRecord } from '../../registry/records/reports/reader-record.
 import { missedRules, missedRulesAdvice } from '../consul/exported-rights.ts';
 import { listed } from '../format/columns.ts';
 import { type AclState, problemText } from '../reads/acl-read.ts';
-import { hostReleases, oldHostRelease } from '../releases.ts';
 import { type Finding, ok, problem, shortened, warning } from './finding.ts';
 
 const subject = 'acls';
@@ -32,7 +31,6 @@ export function aclFindings(facts: AclFacts): Finding[] {
     return hasBridge && problems.length === 0 ? unusedTokenFindings(table) : problems;
   const findings = [
     ...(problems.length === 0 ? [modeFinding(table)] : problems),
-    ...oldHostFindings(facts),
     ...dataDirFindings(facts),
     ...defaultTokenFindings(facts),
     ...dnsRightsFindings(facts),
@@ -57,23 +55,6 @@ function modeFinding({ mode }: AclTable): Finding {
   if (mode === 'enforce') return ok(subject, 'they are enforced');
   const advice = 'when "rollcall acl status" lists no denial that you do not want, run "rollcall acl enable"';
   return warning(subject, 'they are only logged, so nothing is denied', advice);
-}
-
-function oldHostFindings({ leases, liveNodes, readers, table }: AclFacts): Finding[] {
-  const withLease = new Set(leases.map(({ node }) => node));
-  const agents = new Set([
-    ...hostReleases(leases).flatMap(({ name, release }) => (release === oldHostRelease ? name : [])),
-    // Agents of version 0.1 write no record of their lease.
-    ...liveNodes.filter((node) => !withLease.has(node)),
-  ]);
-  const names = new Set([
-    ...enforcingNames(readers.filter(({ remotes }) => remotes === undefined)),
-    ...[...agents].map((node) => `agent on ${node}`),
-  ]);
-  for (const node of agents) if (names.has(`host on ${node}`)) names.delete(`agent on ${node}`);
-  if (names.size === 0) return [];
-  const text = `these are older than 0.3.0, and ignore ACLs: ${listed([...names])}`;
-  return [(table.mode === 'enforce' ? problem : warning)(subject, text, 'upgrade them, as in docs/guides/upgrade.md')];
 }
 
 function dataDirFindings({ readers }: AclFacts): Finding[] {

@@ -81,7 +81,13 @@ import { shareFindings, spaceFindings } from './space-findings.ts';
 import { syncFindings } from './sync-findings.ts';
 import { memberTaskFindings, taskFindings } from './task-findings.ts';
 import { directClientFindings, trafficFindings } from './traffic-findings.ts';
-import { backupFindings, type MemberReport, memberCertificateFindings, releaseFindings } from './upkeep-findings.ts';
+import {
+  backupFindings,
+  type MemberReport,
+  memberCertificateFindings,
+  oldProcessFindings,
+  releaseFindings,
+} from './upkeep-findings.ts';
 import { virtualFindings } from './virtual-findings.ts';
 
 const answerMs = 3_000;
@@ -294,6 +300,7 @@ async function registryFindings(
     const hiddenQueries = queries.outnamed().map(({ Name }) => Name);
     return [
       ...releaseFindings([...members, ...hostReleases(leases)]),
+      ...oldProcessFindings(hostReleases(leases), readers),
       ...unreadableFindings(unreadable),
       ...labelFindings(all),
       ...(await lossFindings(session, health, all)),
@@ -318,10 +325,10 @@ async function registryFindings(
       ...(await rotationCheck(session, nodes)),
       ...namesakeFindings(leases, clock.wallMs()),
       ...(await siteFindings(session, { instances: all, nodes })),
-      ...(await rulesFindings(session, { instances: all, readers })),
+      ...(await rulesFindings(session, all)),
       ...(await intentionFindings(session, { instances: all, nodes })),
       ...(await keeperFindings(session, refusesKeeper)),
-      ...portFindings(await probePorts(session, serving, probesMax), session.words),
+      ...portFindings(await probePorts(session, serving, probesMax)),
       ...(await resolverCheck(session, nodes, resolvable, domain)),
     ];
   } catch (error) {
@@ -336,9 +343,9 @@ async function registryFindings(
 /** Services that are not well, and nodes that disappeared. */
 async function lossFindings(session: Session, health: Health, instances: readonly Instance[]): Promise<Finding[]> {
   const [{ entries }, nowMs] = [health, session.clock.wallMs()];
-  const services = serviceFindings(health, nowMs, session.words);
+  const services = serviceFindings(health, nowMs);
   try {
-    return [...nodeFindings(await readNodes(session, { instances, entries }), nowMs, session.words), ...services];
+    return [...nodeFindings(await readNodes(session, { instances, entries }), nowMs), ...services];
   } catch (error) {
     // A user who may read only services still gets the other findings.
     const advice = 'run doctor as a user who may read the whole registry; see docs/reference/security.md';
@@ -368,12 +375,7 @@ async function keeperFindings(session: Session, isRefused: boolean): Promise<Fin
   const keeper = await keeperRecord.getRaw({ service: session.client, call: () => session.call() });
   if (keeper === undefined && isRefused) return [fullStoreKeeperFinding()];
   // This user may not be allowed to read the journal. Then only the clock of the keeper goes unchecked.
-  return keeperFinding(
-    keeper?.value,
-    await journalEnd(session).catch(() => undefined),
-    session.clock.wallMs(),
-    session.words,
-  );
+  return keeperFinding(keeper?.value, await journalEnd(session).catch(() => undefined), session.clock.wallMs());
 }
 
 /**

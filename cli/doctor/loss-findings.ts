@@ -4,7 +4,6 @@ import { firstNames } from '../../common/printable-text.ts';
 import type { Condition } from '../../registry/overview/condition.ts';
 import type { HostRecord } from '../../registry/records/access/join-records.ts';
 import { isSyncNode } from '../../registry/records/names/node-name.ts';
-import { scriptWords, type Wording } from '../../registry/records/names/wording.ts';
 import { hostsText } from '../../registry/usage/vacant-services.ts';
 import { ageText, timeText } from '../format/wall-time.ts';
 import type { Health } from '../reads/health-read.ts';
@@ -19,14 +18,14 @@ const conditionWords: Partial<Record<Condition, string>> = {
 };
 
 /** An agent that stopped on purpose is no finding. */
-export function nodeFindings(nodes: readonly ListedNode[], nowMs: number, words: Wording = scriptWords): Finding[] {
+export function nodeFindings(nodes: readonly ListedNode[], nowMs: number): Finding[] {
   const gone = nodes.filter(({ end }) => end === 'expired');
   if (gone.length === 0) return [ok('nodes', 'no agent disappeared in the last day')];
   const adviceFor = (node: string): string =>
     `start the ${isSyncNode(node) ? 'sync' : 'host or its agent'}; if it is gone for good: "rollcall node forget ${node}"`;
   const findings = gone.map(({ node, since, cause }) => {
     const time = since === undefined ? 'an unknown time' : `${timeText(since)} (${ageText(since, nowMs)})`;
-    return warning('nodes', `${node} ${words('has been gone since', 'failedNode')} ${time}: ${cause}`, adviceFor(node));
+    return warning('nodes', `${node} failed at ${time}: ${cause}`, adviceFor(node));
   });
   return shortened(findings);
 }
@@ -45,7 +44,6 @@ export function absentHostFindings(hosts: ReadonlyMap<string, HostRecord>, regis
 export function serviceFindings(
   { callers, services, vacancies }: Pick<Health, 'callers' | 'services' | 'vacancies'>,
   nowMs: number,
-  words: Wording = scriptWords,
 ): Finding[] {
   const wrong = services.filter(({ condition }) => condition !== 'ok');
   if (wrong.length === 0) return [ok('services', 'no service has a failing or missing instance')];
@@ -57,7 +55,7 @@ export function serviceFindings(
   });
   const findings = wrong.flatMap(({ service, condition, passing, total, problem: why = '' }) => {
     if (total === 0) return [];
-    const text = `${service} is ${conditionWords[condition] ?? condition}, ${passing} of ${total} ${words('answered')}: ${why}`;
+    const text = `${service} is ${conditionWords[condition] ?? condition}, ${passing} of ${total} available: ${why}`;
     return (condition === 'down' ? problem : warning)(
       'services',
       text,

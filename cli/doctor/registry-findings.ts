@@ -5,7 +5,6 @@ import { guardAdvice } from '../../network/intentions/refusals.ts';
 import { givenNameOf, type Instance } from '../../registry/records/instances/instance.ts';
 import { keeperRecord } from '../../registry/records/keeper/keeper-keys.ts';
 import { labelOfService, quoted } from '../../registry/records/names/dns-label.ts';
-import { scriptWords, type Wording } from '../../registry/records/names/wording.ts';
 import { deniedServices, type Node } from '../../registry/records/nodes/node.ts';
 import {
   clientProblemStart,
@@ -41,18 +40,18 @@ export function labelFindings(instances: readonly Instance[]): Finding[] {
 }
 
 /** Answered instances on whose ports nothing listens. */
-export function portFindings({ probed, skipped }: PortProbes, words: Wording = scriptWords): Finding[] {
+export function portFindings({ probed, skipped }: PortProbes): Finding[] {
   const silent = probed.filter(({ isListening }) => !isListening);
   const findings = silent.map((probe) => {
     const { instance } = probe;
     const { id, node, service } = instance;
     const place = `${service}/${id} at ${placeOf(instance)}${node === '' ? '' : ` on ${node}`}`;
-    const text = `${place} is ${words('answered')}, but ${refusalText(probe)}`;
+    const text = `${place} is available, but ${refusalText(probe)}`;
     return problem('ports', text, refusalAdvice(probe));
   });
   const more = skipped === 0 ? '' : `; ${skipped} were not tried`;
   if (findings.length === 0)
-    return [ok('ports', `${words('answered')} instances that accept connections: ${probed.length}${more}`)];
+    return [ok('ports', `available instances that accept connections: ${probed.length}${more}`)];
   return shortened(findings);
 }
 
@@ -128,12 +127,7 @@ export function fullStoreKeeperFinding(): Finding {
 /**
  * `keeper`: the value of its key, if there is one. `journalEndMs`: when it wrote the journal last.
  */
-export function keeperFinding(
-  keeper: Buffer | undefined,
-  journalEndMs: number | undefined,
-  nowMs: number,
-  words: Wording = scriptWords,
-): Finding[] {
+export function keeperFinding(keeper: Buffer | undefined, journalEndMs: number | undefined, nowMs: number): Finding[] {
   if (keeper === undefined) {
     const advice =
       'start "rollcall host"; with authentication, a few hosts need the right: "rollcall auth setup --keeper ' +
@@ -141,7 +135,7 @@ export function keeperFinding(
     return [
       warning(
         'keeper',
-        `nobody keeps the registry: there is no journal, and ${words('silent agents')} are not looked at`,
+        `nobody keeps the registry: there is no journal, and unreachable agents are not looked at`,
         advice,
       ),
     ];

@@ -4,7 +4,7 @@
 import { fallbackInUse } from '../resolver/choice.ts';
 import { isBypassed, vpnRepair } from '../resolver/dnsmasq-choice.ts';
 import type { Machine } from '../resolver/machine.ts';
-import { forwarderServers, isMarked, type PartName, parts } from '../resolver/parts.ts';
+import { isMarked, parts } from '../resolver/parts.ts';
 import { type Finding, ok, warning } from './finding.ts';
 
 export interface Resolution {
@@ -25,35 +25,7 @@ export function resolverFindings({ name, expected, found }: Resolution): Finding
   return [warning('resolver', text, `another server answers for this domain: ${advice}`)];
 }
 
-interface OlderPart {
-  readonly name: PartName;
-  readonly isOlder: (text: string) => boolean;
-  /** Follows the path of the file. */
-  readonly fault: string;
-}
-
-const hasLinkLocalAddress = (text: string): boolean => text.includes('169.254.255.86/32');
-const linkLocalFault = "is of 0.6.0, and other programs may take its address 169.254.255.86 for this machine's own";
 const mayLoop = (text: string): boolean => isMarked(text) && !text.includes('dns-loop-detect');
-const loopFault = 'is of 0.7.0 or older, with which dnsmasq and a VPN can ask each other in a loop';
-
-/** The first row that matches a file counts. */
-const olderParts: readonly OlderPart[] = [
-  {
-    name: 'resolved',
-    isOlder: (text) => text.includes('\nExecStart=ip link add rollcall up type bridge'),
-    fault: 'is the unit of 0.5.0 or older, whose bridge systemd-resolved ignores on most machines',
-  },
-  { name: 'resolved', isOlder: hasLinkLocalAddress, fault: linkLocalFault },
-  { name: 'profile', isOlder: hasLinkLocalAddress, fault: linkLocalFault },
-  {
-    name: 'forwarder',
-    isOlder: (text) => isMarked(text) && !text.includes(forwarderServers[0]!),
-    fault: 'is of 0.6.0, with which programs that use musl or c-ares often miss services',
-  },
-  { name: 'forwarder', isOlder: mayLoop, fault: loopFault },
-  { name: 'dnsmasq', isOlder: mayLoop, fault: loopFault },
-];
 
 /** What an older release has set up, and what has changed on the machine since its set-up. */
 export function resolverSetupFindings(machine: Machine): Finding[] {
@@ -76,10 +48,10 @@ export function resolverSetupFindings(machine: Machine): Finding[] {
     const text = 'this machine has other name servers now, but its lookups still go to those of FallbackDNS too';
     return [warning('resolver', text, 'run "rollcall resolver setup" as root, which ends that')];
   }
-  const older = olderParts.filter(({ isOlder, name }) => isOlder(files[name] ?? ''));
-  return older
-    .filter(({ name }, index) => older[index - 1]?.name !== name)
-    .map(({ fault, name }) =>
+  const fault = 'is of 0.7.0 or older, with which dnsmasq and a VPN can ask each other in a loop';
+  return (['forwarder', 'dnsmasq'] as const)
+    .filter((name) => mayLoop(files[name] ?? ''))
+    .map((name) =>
       warning('resolver', `${parts[name].path} ${fault}`, 'run "rollcall resolver setup" as root, which replaces it'),
     );
 }

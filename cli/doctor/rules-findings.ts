@@ -3,7 +3,6 @@
 import { shellWord } from '../../common/shell-word.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
-import type { ReaderRecord } from '../../registry/records/reports/reader-record.ts';
 import { policyName } from '../../registry/records/routing/routing-keys.ts';
 import { type Aliases, chainProblem } from '../../registry/records/routing/service-alias.ts';
 import { rulesRecords } from '../../registry/records/routing/service-rules.ts';
@@ -11,8 +10,7 @@ import { type Split, splitText } from '../../registry/records/routing/split.ts';
 import { byService, emptiedServices } from '../../registry/resolve/split-parts.ts';
 import type { UnreadableInstance } from '../reads/registry-read.ts';
 import { readRoutingIfAllowed } from '../reads/routing-read.ts';
-import { hiddenText, oldHostsText } from '../rules/alias-checks.ts';
-import { oldReadersText } from '../rules/rules-output.ts';
+import { hiddenText } from '../rules/alias-checks.ts';
 import type { Session } from '../session.ts';
 import { placeInstances } from '../sites/placed-instances.ts';
 import { type Finding, ok, problem, shortened, warning } from './finding.ts';
@@ -21,32 +19,24 @@ const subject = 'rules';
 /** Each costs a connection to its other datacenters. */
 const placedMax = 10;
 
-export async function rulesFindings(
-  session: Session,
-  { instances, readers }: { readonly instances: readonly Instance[]; readonly readers: readonly ReaderRecord[] },
-): Promise<Finding[]> {
+export async function rulesFindings(session: Session, instances: readonly Instance[]): Promise<Finding[]> {
   const { table, unreadable } = await readRoutingIfAllowed(session);
   const { rules } = table;
   const broken = shortened(unreadable.filter(({ key }) => key.startsWith(rulesRecords.prefix)).map(unreadableFinding));
-  broken.push(...(await aliasFindings(session, table.aliases, instances)));
+  broken.push(...aliasFindings(table.aliases, instances));
   if (rules.own.size === 0) return broken;
   const emptied = [...byService(instances)].flatMap(([label, own]) => emptiedServices(rules.splitOf(label), own));
   const hidden = emptied.map(async (label, at) => {
     const chosen = at < placedMax ? (await placeInstances(session, label)).chosen : undefined;
     return hiddenFinding(label, rules.splitOf(label), chosen?.datacenter);
   });
-  const old = oldReadersText(readers);
-  const findings = [
-    ...broken,
-    ...shortened(await Promise.all(hidden)),
-    ...(old === undefined ? [] : [warning(subject, old, 'upgrade them')]),
-  ];
-  return findings.length > 0 ? findings : [ok(subject, 'the traffic rules are readable, and no host ignores them')];
+  const findings = [...broken, ...shortened(await Promise.all(hidden))];
+  return findings.length > 0 ? findings : [ok(subject, 'the traffic rules are readable')];
 }
 
-async function aliasFindings(session: Session, aliases: Aliases, instances: readonly Instance[]): Promise<Finding[]> {
+function aliasFindings(aliases: Aliases, instances: readonly Instance[]): Finding[] {
   if (aliases.size === 0) return [];
-  const [own, old] = [byService(instances), await oldHostsText(session)];
+  const own = byService(instances);
   const findings = [...aliases].flatMap(([alias, service]) => {
     const text = chainProblem(aliases, { alias, service }) ?? hiddenText(alias, own.get(alias) ?? []);
     const remove = `run "rollcall service alias remove ${shellWord(alias)}"`;
@@ -54,7 +44,7 @@ async function aliasFindings(session: Session, aliases: Aliases, instances: read
     if (own.has(labelOfService(service))) return [];
     return warning('aliases', `${alias} leads to ${service}, which has no instance here`, `start one, or ${remove}`);
   });
-  return [...shortened(findings), ...(old === undefined ? [] : [warning('aliases', old, 'upgrade them')])];
+  return shortened(findings);
 }
 
 function unreadableFinding({ key, problem: why }: UnreadableInstance): Finding {

@@ -128,11 +128,7 @@ async function failoverFindings(session: Session, routing: RoutingTable, all: re
     const { chosen, tiers } = await placeInstances(session, service);
     if (chosen === undefined || chosen.datacenter === tiers[0]!.datacenter) return [];
     return [
-      warning(
-        'failover',
-        `${service} is ${session.words('answered from')} ${chosen.datacenter}`,
-        `"rollcall explain ${service}" says why`,
-      ),
+      warning('failover', `${service} is served from ${chosen.datacenter}`, `"rollcall explain ${service}" says why`),
     ];
   });
   const more = short.length - placedMax;

@@ -5,10 +5,12 @@ import type { ServerFacts } from '../../common/client/server-facts.ts';
 import { certificateEndMetric, certificateStartMetric } from '../../common/metrics/certificate-metrics.ts';
 import { firstNames } from '../../common/printable-text.ts';
 import type { Validity } from '../../common/tls/validity.ts';
+import { oldestRelease, releaseRefusal } from '../../common/version.ts';
+import type { ReaderRecord } from '../../registry/records/reports/reader-record.ts';
 import { timeText } from '../format/wall-time.ts';
-import { oldHostRelease, type RunningRelease } from '../releases.ts';
+import type { RunningRelease } from '../releases.ts';
 import { certificateFinding, servedValidity } from './cluster-findings.ts';
-import { type Finding, ok, shortened, warning } from './finding.ts';
+import { type Finding, ok, problem, shortened, warning } from './finding.ts';
 import type { MemberMetrics } from './load-findings.ts';
 import { samplesOf } from './metric-samples.ts';
 
@@ -36,7 +38,7 @@ export function memberCertificateFindings(members: readonly MemberReport[], nowM
   return [ok('certificates', `those of the members that answer are valid until ${timeText(firstEndMs)} or longer`)];
 }
 
-/** An etcd or an older release shows only the certificate of its client port. */
+/** An etcd shows only the certificate of its client port. */
 function certificatesOf({ facts, isEndpoint, member, text }: MemberReport): { name: string; validity: Validity }[] {
   const starts = new Map(
     samplesOf(text, certificateStartMetric).map(({ labels, value }) => [JSON.stringify(labels), value]),
@@ -74,17 +76,23 @@ export function backupFindings(members: readonly MemberMetrics[], nowMs: number)
 
 /** `running`: those whose release of Rollcall is known. */
 export function releaseFindings(running: readonly RunningRelease[]): Finding[] {
-  // A host that does not tell its release may run the same one as the members.
-  const old = running.find(({ release }) => /^0\.[12]\./.test(release))?.release ?? oldHostRelease;
-  const names = new Map<string, string[]>();
-  for (const { kind, name, release } of running) {
-    const key = release === oldHostRelease ? old : release;
-    if (!names.has(key)) names.set(key, []);
-    names.get(key)!.push(`${kind} ${name}`);
-  }
-  const groups = [...names].sort(([one], [other]) => (one < other ? -1 : 1));
+  const byRelease = Map.groupBy(running, ({ release }) => release);
+  const groups = [...byRelease]
+    .map(([release, all]) => [release, all.map(({ kind, name }) => `${kind} ${name}`)] as const)
+    .sort(([one], [other]) => (one < other ? -1 : 1));
   if (groups.length <= 1) return groups.map(([release]) => ok('releases', `only one is in use: ${release}`));
   const text = groups.map(([release, all]) => `${release} on ${firstNames(all, namesShownMax)}`).join('; ');
   const advice = 'finish the upgrade, as in docs/guides/upgrade.md; "rollcall version --cluster" lists all releases';
   return [warning('releases', `${groups.length} are in use: ${text}`, advice)];
+}
+
+/** They ignore what they do not know, such as aliases. Readers name no release, but all since 0.7.0 know those. */
+export function oldProcessFindings(hosts: readonly RunningRelease[], readers: readonly ReaderRecord[]): Finding[] {
+  const names = new Set([
+    ...hosts.filter(({ release }) => releaseRefusal(release) !== undefined).map(({ name }) => name),
+    ...readers.filter(({ knowsAliases }) => !knowsAliases).map(({ name }) => name.replace(/^host on /, '')),
+  ]);
+  if (names.size === 0) return [];
+  const text = `these are older than ${oldestRelease}, and may ignore ACLs, splits and aliases: ${firstNames([...names], namesShownMax)}`;
+  return [problem('releases', text, 'upgrade each now, because core nodes refuse such an agent at its next start')];
 }

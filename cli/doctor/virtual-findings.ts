@@ -15,7 +15,6 @@ export function virtualFindings(way: TestedWay): Finding[] {
   const advice = 'programs cannot reach these networks over TCP; set up another range, and give that to the host';
   const found = [
     ...(overlaps.length === 0 ? [] : [problem(subject, `${setup.range} overlaps ${listed(overlaps)}`, advice)]),
-    ...bridgeFindings(way),
     ...spaceFindings(way),
     ...nameFindings(way),
     ...connectionFindings(way),
@@ -23,11 +22,6 @@ export function virtualFindings(way: TestedWay): Finding[] {
     ...ruleFindings(way),
   ];
   return found.length > 0 ? found : [ok(subject, `${name} resolves, and ${setup.range} leads to the proxy`)];
-}
-
-function bridgeFindings({ isOlder, setup }: TestedWay): Finding[] {
-  const text = `the set-up is of 0.6.0 or older, so this machine's own name may also resolve to ${setup.range.gateway}`;
-  return isOlder ? [warning(subject, text, 'run "rollcall virtual setup" again with its flags')] : [];
 }
 
 function spaceFindings({ setup: { range }, taken }: TestedWay): Finding[] {

@@ -56,12 +56,7 @@ export async function awaitDrain(session: Session, drain: Drain, patience: Patie
   const sites = [new SiteDrain(session), ...records.map((record) => new SiteDrain(session, { record, home }))];
   const access = { service: session.client, call: () => session.call() };
   const bridges = await orExit(concernedBridges(access, drain.instances));
-  const unasked = [
-    ...(hidden ? [`this user may not read the other datacenters (${hidden})`] : []),
-    ...bridges.flatMap(({ node, reportsDrains }) =>
-      reportsDrains ? [] : `Consul may still return the instance: ${node} runs a release before 0.4, and does not tell`,
-    ),
-  ];
+  const unasked = hidden ? [`this user may not read the other datacenters (${hidden})`] : [];
   const read = async (): Promise<Progress> => {
     const parts = await orExit(Promise.all(sites.map((site) => site.progress(drain))));
     const readers = combinedProgress(parts);

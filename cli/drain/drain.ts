@@ -104,7 +104,7 @@ export const nodeDrain = defineVerb({
     }
     // A drain that is repeated keeps its time.
     await markNode(session, node, ofNode ?? Buffer.from(formatDrainedMark(session.clock.wallMs())), command);
-    // Their own marks are what readers confirm, and all that releases before 0.3 know.
+    // Their own marks are what readers confirm.
     const own = await instancesThere();
     const isOfNode = (mark: DrainMark): boolean => ofNode !== undefined && endsWithNode(mark, ofNode);
     await drain(session, own, { ...values, what: countText(own, node), command, served: servedBy(before), isOfNode });

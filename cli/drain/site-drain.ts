@@ -76,17 +76,16 @@ export class SiteDrain {
     home?: SilentQuestion['home'],
   ): Promise<SiteProgress> {
     const { client, clock } = this.#session;
-    const { readers, unable, ...progress } = await drainProgress(client, drain, site.call(), remote);
-    const unasked = unable > 0 ? [`hosts in ${remote?.name} run a release before 0.3, and do not tell`] : [];
+    const { readers, ...progress } = await drainProgress(client, drain, site.call(), remote);
     for (const { node } of readers) this.#earlier.add(node);
     const question = { ...drain, readers, earlier: this.#earlier, nowMs: clock.wallMs(), ...(home && { home }) };
     try {
       const silent = await silentCallers({ service: site.client, call: () => site.call() }, question);
-      return { ...progress, silent, unasked };
+      return { ...progress, silent, unasked: [] };
     } catch (error) {
       if (!isDenied(error)) throw error;
       const cause = `this user may not read which hosts have failed in ${remote?.name ?? 'this datacenter'}, or what they use`;
-      return { ...progress, silent: [], unasked: [...unasked, cause] };
+      return { ...progress, silent: [], unasked: [cause] };
     }
   }
 }

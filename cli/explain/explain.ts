@@ -9,7 +9,6 @@ import type { Instance } from '../../registry/records/instances/instance.ts';
 import { hasEnded, type JournalEntry } from '../../registry/records/journal/journal-entry.ts';
 import { failedTtlSeconds } from '../../registry/records/leases/failed-records.ts';
 import { defaultServiceName, labelOfService } from '../../registry/records/names/dns-label.ts';
-import { scriptWords, type Wording } from '../../registry/records/names/wording.ts';
 import { deniedServices, type Node, nodeNameOf, rejectedDefinitions } from '../../registry/records/nodes/node.ts';
 import { appliedRulesText } from '../../registry/records/routing/applied-rule.ts';
 import { obstacleText } from '../../registry/resolve/resolution.ts';
@@ -55,7 +54,7 @@ export const explain = defineVerb({
 const probesMax = 100;
 
 async function explainOne(session: Session, service: string, id: string | undefined): Promise<number> {
-  const { clock, errorWords, out, printer, words } = session;
+  const { clock, out, printer } = session;
   const { instances, unreadable: allUnreadable } = await readAllLayouts(session, service);
   const unreadable = allUnreadable.filter(({ key }) => id === undefined || key.endsWith(`/${id}`));
   const nowMs = clock.wallMs();
@@ -72,7 +71,6 @@ async function explainOne(session: Session, service: string, id: string | undefi
     instance: asPlaced(instance, placed),
     leaseId: lease,
     isUnchecked,
-    words,
   }));
   const routing = await readRoutingIfAllowed(session);
   const label = labelOfService(service);
@@ -109,16 +107,15 @@ async function explainOne(session: Session, service: string, id: string | undefi
       `${JSON.stringify({ ...explanation, unreadable, refusing: slots, placement, rules, unreached: unreached.length === 0 ? undefined : unreached, troubles, virtualAddresses, intention: admission, ...field(rejected) })}\n`,
     );
   } else if (isFound) {
-    if (policy !== undefined) out.write(`${placementText({ ...placed, policy }, explanation, words)}\n`);
-    out.write(explanationText(explanation, { id, nowMs, refusing, troubles, words }));
+    if (policy !== undefined) out.write(`${placementText({ ...placed, policy }, explanation)}\n`);
+    out.write(explanationText(explanation, { id, nowMs, refusing, troubles }));
     if (applied.length > 0) out.write(`\nrules: ${printableLine(appliedRulesText(applied))}\n`);
     for (const note of unreached) out.write(`  ${printableLine(note)}\n`);
     if (admission !== undefined) out.write(`\n${admissionText(label, admission)}`);
     if (virtualAddresses !== undefined) out.write(`\n${addressesText(service, virtualAddresses)}`);
   }
   for (const { key, problem } of routing.unreadable) out.complain(`unreadable: ${key}: ${problem}`);
-  for (const { key, problem } of unreadable)
-    out.complain(`unreadable, so not ${errorWords('answered')}: ${key}: ${problem}`);
+  for (const { key, problem } of unreadable) out.complain(`unreadable, so not available: ${key}: ${problem}`);
   noteRejections(session, rejected);
   for (const { name, problems = [] } of id === undefined ? nodes : []) {
     if (!problems.flatMap(deniedServices).includes(service)) continue;
@@ -182,7 +179,7 @@ function asPlaced(instance: Instance, { tiers }: PlacedInstances): Instance {
 
 /** The services that have a problem. */
 async function explainAll(session: Session): Promise<number> {
-  const { errorWords, out, printer, words } = session;
+  const { out, printer } = session;
   const { services, troubles, unreadable } = await readHealth(session);
   const wrong = services.filter(({ problem }) => problem !== undefined);
   const rejected = rejections(await recordedNodes(session).catch(() => []));
@@ -190,7 +187,7 @@ async function explainAll(session: Session): Promise<number> {
   if (printer.format === 'json')
     out.write(`${JSON.stringify({ services: wrong, unreadable, troubles, ...field(rejected) })}\n`);
   else if (services.length === 0) out.write('no service is registered\n');
-  else if (wrong.length === 0) out.write(`all instances of all services are ${words('answered')} and well\n`);
+  else if (wrong.length === 0) out.write(`all instances of all services are available and well\n`);
   else {
     const rows = wrong.map(({ service, condition, note, passing, total, problem = '' }) => [
       service,
@@ -200,10 +197,9 @@ async function explainAll(session: Session): Promise<number> {
       problem,
     ]);
     out.write(`services with a problem: ${wrong.length} of ${services.length}; ${more}\n\n`);
-    out.write(columns(['SERVICE', 'CONDITION', words('ANSWERED'), 'PROBLEM'], rows));
+    out.write(columns(['SERVICE', 'CONDITION', 'AVAILABLE', 'PROBLEM'], rows));
   }
-  for (const { key, problem } of unreadable)
-    out.complain(`unreadable, so not ${errorWords('answered')}: ${key}: ${problem}`);
+  for (const { key, problem } of unreadable) out.complain(`unreadable, so not available: ${key}: ${problem}`);
   noteRejections(session, rejected);
   return 0;
 }
@@ -213,7 +209,7 @@ async function nothingFound(session: Session, { service, similar }: Explanation,
   const entries = await readJournalIfPossible(session, 0);
   const missing =
     id === undefined ? `service "${service}" does not exist` : `service "${service}" has no instance "${id}"`;
-  const elsewhere = foundElsewhere({ service, id, instances, entries }, session.errorWords);
+  const elsewhere = foundElsewhere({ service, id, instances, entries });
   return elsewhere === undefined ? `${missing}${suggestion(similar)}` : `${missing}; ${elsewhere}`;
 }
 
@@ -231,10 +227,7 @@ interface Lookup {
  * name of an instance or a node, or the service disappeared long ago. One sentence without a full stop; undefined if
  * there is no trace of it.
  */
-export function foundElsewhere(
-  { service, id, instances, entries }: Lookup,
-  words: Wording = scriptWords,
-): string | undefined {
+export function foundElsewhere({ service, id, instances, entries }: Lookup): string | undefined {
   const wanted = id ?? service;
   const other = instances.find((instance) => instance.id === wanted || instance.slot === wanted);
   if (other !== undefined) {
@@ -248,7 +241,7 @@ export function foundElsewhere(
   if (last !== undefined) {
     const subject = id === undefined ? `service "${service}"` : `instance "${id}"`;
     // The journal may be up to a minute late.
-    const word = hasEnded(last) ? words('has been gone since') : 'disappeared after';
+    const word = hasEnded(last) ? 'has not been registered since' : 'disappeared after';
     return `${subject} ${word} ${timeText(last.atMs)}: rollcall service history ${service} --since 7d`;
   }
   const isNode = instances.some((instance) => nodeNameOf(instance) === wanted);

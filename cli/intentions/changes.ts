@@ -11,14 +11,7 @@ import { defineVerb, durationFlag, flag } from '../verb.ts';
 import { confirmChange } from './confirmation.ts';
 import { enforce } from './enforce.ts';
 import { obstacleNotes, stillPassingNotes, unfilteredNotes } from './entry-notes.ts';
-import {
-  checkCaller,
-  entryAndService,
-  requireJoining,
-  requireRelease,
-  requireService,
-  serviceOf,
-} from './input-checks.ts';
+import { checkCaller, entryAndService, requireJoining, requireService, serviceOf } from './input-checks.ts';
 import { changeIntention, noIntention, readIntention, removeIntention, withRightsAdvice } from './intention-record.ts';
 
 const timeout = durationFlag('10s', 'how long to wait for the hosts to confirm');
@@ -39,7 +32,6 @@ export const intentionAllow = defineVerb({
     return withRightsAdvice(async () => {
       await requireJoining(session);
       await warnOfAlias(session, service);
-      await requireRelease(session, service);
       if (!values.force) await requireService(session, service);
       const isListed = entriesOf(await readIntention(session, service)).includes(text);
       if (list === 'callers') await checkCaller(session, text, values.force || isListed);
@@ -105,7 +97,6 @@ export const intentionMode = defineVerb({
       await requireJoining(session);
       await warnOfAlias(session, service);
       if (mode === 'enforce') return enforce(session, wait, values.force);
-      await requireRelease(session, service);
       if (!values.force) await requireService(session, service);
       return confirmChange(session, { ...wait, change: await changeIntention(session, { service }, () => ({ mode })) });
     }, service);

@@ -14,7 +14,7 @@ type Subject = Pick<ReviewedIntention, 'records' | 'service'>;
 export const guardTroubles = {
   away: { text: 'its guard does not answer, so the kernel keeps its last plan', advice: `run ${guardAdvice} there` },
   open: { text: 'it is open, so it enforces nothing', advice: 'run "rollcall guard close" there' },
-  none: { text: 'it has no guard, or runs an older release', advice: `run ${guardAdvice} there` },
+  none: { text: 'it has no guard', advice: `run ${guardAdvice} there` },
 } as const;
 
 export function guardOf({ reports }: GuardRecords, node: string): GuardReport['guard'] {

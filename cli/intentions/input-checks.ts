@@ -3,10 +3,9 @@
 
 import { nearestNames } from '../../common/config/nearest.ts';
 import { parseNetwork } from '../../common/host/network.ts';
-import { MemberListRequest } from '../../common/wire/api/generated/messages.ts';
 import { authorityRecord } from '../../registry/records/access/join-records.ts';
 import { callerRecords } from '../../registry/records/intentions/guard-records.ts';
-import { parseAllowedNetwork, precedesIntentions } from '../../registry/records/intentions/intention.ts';
+import { parseAllowedNetwork } from '../../registry/records/intentions/intention.ts';
 import { labelOfService, quoted } from '../../registry/records/names/dns-label.ts';
 import { storeOf } from '../cluster-call.ts';
 import { failure, ifAllowed } from '../exit-error.ts';
@@ -14,7 +13,6 @@ import { readAnySpelling } from '../reads/all-layouts.ts';
 import { readGuardRecords } from '../reads/guard-read.ts';
 import { similarServices, suggestion } from '../reads/known-names.ts';
 import { readServiceNames } from '../reads/registry-read.ts';
-import { listedReleases } from '../releases.ts';
 import { serviceNameOf, usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { type AllowedCaller, obstacleNotes } from './entry-notes.ts';
@@ -57,18 +55,6 @@ export async function requireJoining(session: Session): Promise<void> {
   throw failure(
     `${cause}; intentions need core nodes of Rollcall, one of them started with --init (docs/reference/security.md)`,
   );
-}
-
-/** Before a new intention. Older core nodes give hosts no right to publish their callers and ports. */
-export async function requireRelease(session: Session, service: string): Promise<void> {
-  if (await readIntention(session, service)) return;
-  const { members } = await session.client.memberList(MemberListRequest.create({}), session.call());
-  const releases = await listedReleases(
-    session.global,
-    members.map(({ clientUrls }) => clientUrls[0]),
-  );
-  const old = releases.find(precedesIntentions);
-  if (old) throw failure(`a core node runs ${old}, but intentions need 0.5.0 or newer; upgrade the core nodes first`);
 }
 
 export async function requireService(session: Session, service: string): Promise<void> {

@@ -13,7 +13,6 @@ import { admitsAsker, askerFor, nodeOf } from '../explain/own-admission.ts';
 import { serviceName } from '../explain/port-probes.ts';
 import { recordedNodes } from '../reads/node-read.ts';
 import type { Session } from '../session.ts';
-import { guardOf } from './guard-state.ts';
 import type { Facts } from './standing.ts';
 
 /** A refusal takes a second. */
@@ -66,7 +65,6 @@ export async function tryInstances(session: Session, facts: Facts, only?: Outcom
     // A machine reaches its own addresses through loopback.
     ...(it.node === own ? [] : outsideAddresses(facts, it)).map((address) => ({ ...it, address, isOutside: true })),
   ]);
-  const isOld = (node: string): boolean => guardOf(facts.records, node) === 'running' && !reports.get(node)!.knowsTests;
   const listeners = await (await RealMachine.open()).listeners(new Set(ports.map(({ port }) => port)));
   let started = 0;
   const attempt = async ({
@@ -93,8 +91,6 @@ export async function tryInstances(session: Session, facts: Facts, only?: Outcom
     if (only !== undefined && expected !== only) return { expected };
     if (protocol === 'udp') return { expected, untested: exempt.udp };
     if (started++ >= trialsMax.inAll) return { expected, untested: `only ${trialsMax.inAll} ports are tried` };
-    if (expected === 'refused' && [node, nodeOf(reviewed, asker)].some(isOld))
-      return { expected, untested: 'a guard of 0.5.0 would note a refused caller' };
     const reach = await session.testPort(target, port, isStranger);
     if (reach === 'withheld') return { expected, untested: 'without koffi, a guard would note a refused caller' };
     if (reach === 'unknown') return { expected, untested: 'the probe has no result' };

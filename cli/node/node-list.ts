@@ -36,7 +36,7 @@ export const nodeList = defineVerb({
         'ADDRESS',
         'STATUS',
         'SINCE',
-        session.words('PASSING'),
+        'AVAILABLE',
         'TOTAL',
         'PROBLEM',
         'RELEASE',
@@ -45,7 +45,7 @@ export const nodeList = defineVerb({
       rows: rows.map(({ node, address, status, end, since, passing, total, cause, release, labels }) => [
         node,
         address || '-',
-        status === 'gone' ? session.words(status, end === 'deregistered' ? 'leftNode' : 'failedNode') : status,
+        status === 'gone' ? (end === 'deregistered' ? 'left' : 'failed') : status,
         timeText(since),
         String(passing),
         String(total),

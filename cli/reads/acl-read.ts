@@ -19,8 +19,6 @@ const settling = { pauseMs: 500, readsMax: 4 } as const;
 export interface AclState {
   /** Empty if this user may not read the ACLs. */
   readonly table: AclTable;
-  /** The nodes whose record has a lease, so that a process keeps it alive. */
-  readonly liveNodes: readonly string[];
   readonly readers: readonly ReaderRecord[];
   /** The processes that say what they enforce. */
   readonly reporters: readonly AclReporter[];
@@ -55,7 +53,6 @@ async function readOnce(session: Session): Promise<AclState> {
     (await session.client.authStatus(AuthStatusRequest.create(), session.call())).enabled;
   return {
     table,
-    liveNodes: nodes.map(({ name }) => name),
     readers,
     reporters,
     problems: stored === undefined ? [] : aclProblems(table, reporters),

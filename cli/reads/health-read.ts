@@ -66,7 +66,7 @@ export async function readHealth(session: Session, { isLocal = false } = {}): Pr
     .flatMap((service) => byExactName(service, facts))
     .map((service) => {
       const trouble = troubles.find((each) => labelOfService(each.service) === service.label);
-      return judgedRow(serviceHealth(service, facts).row, session.words, trouble);
+      return judgedRow(serviceHealth(service, facts).row, trouble);
     })
     .sort((a, b) => (a.service.toLowerCase() < b.service.toLowerCase() ? -1 : 1));
   return { services, own, unreadable, entries, troubles, callers, vacancies };

@@ -51,9 +51,8 @@ export async function readRoutingRows(
   } catch (error) {
     if (!isDenied((error as Error).cause)) throw error;
     onPart?.();
-    // The roles that earlier releases have granted lack these.
-    const later = [intentionRecords, aliasRecords].map(({ prefix }) => readRowsIfAllowed(session, prefix, revision));
-    return (await Promise.all([readPart(policyRecords.prefix), readPart(rulesRecords.prefix), ...later])).flat();
+    const kinds = [policyRecords, rulesRecords, intentionRecords, aliasRecords];
+    return (await Promise.all(kinds.map(({ prefix }) => readPart(prefix)))).flat();
   }
 }
 

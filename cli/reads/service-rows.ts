@@ -2,7 +2,6 @@
 
 import { absenceNote, type Condition, conditionOfRow } from '../../registry/overview/condition.ts';
 import type { RowProblem, ServiceRow } from '../../registry/overview/rows.ts';
-import { reasonIn, type Wording } from '../../registry/records/names/wording.ts';
 import type { Trouble } from '../../registry/usage/troubles.ts';
 import { timeText } from '../format/wall-time.ts';
 import { troubledName, troubleText } from './trouble-text.ts';
@@ -23,10 +22,10 @@ export interface JudgedService extends ServiceSummary {
 }
 
 /** `trouble`: what proxies see of one of its instances. */
-export function judgedRow(row: ServiceRow, words: Wording, trouble?: Trouble): JudgedService {
+export function judgedRow(row: ServiceRow, trouble?: Trouble): JudgedService {
   const { answered, name, states, total } = row;
   const problem = [
-    row.problem && problemText(row.problem, words),
+    row.problem && problemText(row.problem),
     trouble && `${troubledName(trouble)}: ${troubleText(trouble)}`,
     row.flapsSince && `it has failed again and again since ${timeText(row.flapsSince)}`,
     total === 0 && 'it has callers',
@@ -41,8 +40,8 @@ export function judgedRow(row: ServiceRow, words: Wording, trouble?: Trouble): J
   return problem.length === 0 ? summary : { ...summary, problem: problem.join('; ') };
 }
 
-function problemText({ id, since, state, text }: RowProblem, words: Wording): string {
+function problemText({ id, since, state, text }: RowProblem): string {
   if (state !== 'gone') return `${id}: ${text || state}`;
   const time = since === undefined ? 'an unknown time' : timeText(since);
-  return `${id}: ${words('gone since')} ${time}: ${reasonIn(words, text) || words(state)}`;
+  return `${id}: expired at ${time}: ${text || 'expired'}`;
 }

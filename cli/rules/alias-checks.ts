@@ -1,13 +1,8 @@
 // What speaks against an alias, and which hosts ignore one. `service alias`, `apply` and `doctor` share these.
 
-import { printableLine } from '../../common/printable-text.ts';
 import { type Instance, isServing } from '../../registry/records/instances/instance.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
-import { ifAllowed } from '../exit-error.ts';
 import { listed } from '../format/columns.ts';
-import { recordedLeases, recordedReaders } from '../reads/node-read.ts';
-import { hostReleases, oldHostRelease } from '../releases.ts';
-import type { Session } from '../session.ts';
 
 /** What clients of the alias lose, if it has available instances of its own. `instances`: those with its name. */
 export function hiddenText(alias: string, instances: readonly Instance[]): string | undefined {
@@ -39,25 +34,4 @@ export function unguardedText(
 ): string | undefined {
   if (!isEnforced(labelOfService(alias)) || isEnforced(labelOfService(service))) return undefined;
   return `the enforced intention of ${alias} does not apply to ${service}, which enforces none`;
-}
-
-/** Undefined if all hosts obey aliases. An agent without DNS and proxy is known only by its release. */
-export async function oldHostsText(session: Session): Promise<string | undefined> {
-  const [readers = [], leases = []] = await Promise.all([
-    ifAllowed(recordedReaders(session)),
-    ifAllowed(recordedLeases(session)),
-  ]);
-  const agents = hostReleases(leases).filter(
-    ({ release }) => release === oldHostRelease || /^0\.[0-6]\./.test(release),
-  );
-  const others = readers.filter(({ knowsAliases }) => !knowsAliases).map(({ name }) => name.replace(/^host on /, ''));
-  const names = [...new Set([...agents.map(({ name }) => name), ...others])].sort();
-  return names.length === 0
-    ? undefined
-    : `these hosts run a release before 0.7.0, and ignore aliases: ${listed(names)}`;
-}
-
-export async function warnOfOldHosts(session: Session): Promise<void> {
-  const text = await oldHostsText(session);
-  if (text !== undefined) session.out.complain(printableLine(`Warning: ${text}`));
 }

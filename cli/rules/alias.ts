@@ -17,7 +17,7 @@ import { isPlainServiceName, usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag } from '../verb.ts';
-import { hiddenText, unguardedText, warnOfOldHosts } from './alias-checks.ts';
+import { hiddenText, unguardedText } from './alias-checks.ts';
 
 const usage = 'set ALIAS SERVICE [--force] | list | remove ALIAS';
 
@@ -81,7 +81,6 @@ async function set(session: Session, { alias, service, isForced }: NewAlias): Pr
     throw failure('somebody else has just changed an alias; nothing has changed, so run this again');
   }
   session.out.write(`${alias} leads to ${service}\n`, { alias: label, service });
-  await warnOfOldHosts(session);
 }
 
 async function removeAlias(session: Session, alias: string): Promise<void> {
@@ -93,9 +92,6 @@ async function removeAlias(session: Session, alias: string): Promise<void> {
 }
 
 async function list(session: Session): Promise<void> {
-  // Agents up to 0.6.0 have neither this fact nor the aliases.
-  if (session.agent && (await session.agent.facts(session.call())).hidesKeys === undefined)
-    throw failure('the agent of this host is too old to know aliases');
   const { table, unreadable } = routingOf((await readRows(session, aliasRecords.prefix)).rows);
   const aliases = [...table.aliases].map(([alias, service]) => ({ alias, service }));
   printService(session, {

@@ -1,19 +1,17 @@
 // An entry of the journal as a row of a table.
 
 import {
-  causeIn,
   changeWords,
   type JournalEntry,
   namesInstance,
   spanText,
   subjectText,
 } from '../../registry/records/journal/journal-entry.ts';
-import type { Wording } from '../../registry/records/names/wording.ts';
 import { timeText } from '../format/wall-time.ts';
 
 export const entryHeader = ['TIME', 'EVENT', 'NAME', 'NODE', 'CHANGE', 'CAUSE', 'BY'] as const;
 
-export function entryRow(entry: JournalEntry, words: Wording): readonly string[] {
+export function entryRow(entry: JournalEntry): readonly string[] {
   const { atMs, event, kind, service, name, node, actor } = entry;
   const { before, after } = changeWords(entry);
   return [
@@ -22,7 +20,7 @@ export function entryRow(entry: JournalEntry, words: Wording): readonly string[]
     namesInstance(kind) ? `${service}/${name}` : subjectText(entry),
     node || '-',
     before === after && kind !== 'instance' ? '-' : `${before} > ${after}`,
-    [spanText(entry, timeText), causeIn(words, entry)].filter((text) => text !== '').join('; ') || '-',
+    [spanText(entry, timeText), entry.cause].filter((text) => text !== '').join('; ') || '-',
     actor || '-',
   ];
 }

@@ -47,7 +47,7 @@ export const serviceHistory = defineVerb({
     }
     printService(session, {
       header: entryHeader,
-      rows: entries.map((entry) => entryRow(entry, session.words)),
+      rows: entries.map((entry) => entryRow(entry)),
       json: entries,
     });
     return 0;

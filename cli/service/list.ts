@@ -27,7 +27,7 @@ export const serviceList = defineVerb({
       .map(({ condition: _, note: __, ...summary }) => summary)
       .sort((a, b) => (a.service < b.service ? -1 : 1));
     printService(session, {
-      header: ['SERVICE', session.words('PASSING'), 'TOTAL', 'PROBLEM'],
+      header: ['SERVICE', 'AVAILABLE', 'TOTAL', 'PROBLEM'],
       rows: list.map(({ service, passing, total, problem = '-' }) => [
         service,
         String(passing),
@@ -50,5 +50,5 @@ async function pastHealth(session: Session, atMs: number): Promise<Pick<Health, 
   }
   const entries = await readJournal(session, atMs - goneForMs);
   const present = instances.map(({ instance }) => instance);
-  return { services: rowsAt(entries, present, atMs).map((row) => judgedRow(row, session.words)), unreadable };
+  return { services: rowsAt(entries, present, atMs).map((row) => judgedRow(row)), unreadable };
 }

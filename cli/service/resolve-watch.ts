@@ -166,7 +166,7 @@ class ListSource {
     const target = this.#target(applied === undefined ? {} : { hash: applied, wait: `${agentWaitSeconds}s` });
     const { text } = await agent.request({ target, signal: this.#signal, timeoutMs: 1_250 * agentWaitSeconds });
     const list = jsonAs(resolvedList, text);
-    if (list === undefined) throw new NoAgent('the agent gives no shares, which needs Rollcall 0.7.0 or later');
+    if (list === undefined) throw new NoAgent('the agent is not one of Rollcall');
     this.#way = 'agent';
     return list;
   }

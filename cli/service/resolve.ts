@@ -63,10 +63,7 @@ export const serviceResolve = defineVerb({
           : isKnown
             ? ''
             : await serviceHint(session, service);
-      throw new ExitError(
-        exitCodes.error,
-        `service "${service}" has ${session.errorWords('no passing instance')}${having}${outside}${end}`,
-      );
+      throw new ExitError(exitCodes.error, `service "${service}" has no available instance${having}${outside}${end}`);
     }
     const addresses = tier.selection.serving.map(({ instance }) => placeOf(instance));
     if (session.printer.format === 'json') session.out.write(`${JSON.stringify(addresses)}\n`);

@@ -46,9 +46,7 @@ export const serviceWait = defineVerb({
     const { answered, instances, name, shutOut } = await awaited(session, { readName, count, timeoutMs: timeout });
     const { id, service, tag = '' } = name;
     if (answered.length >= count) {
-      const lines = answered.map(
-        (each) => `${printableLine(`${session.words('answered')} ${service}/${each.id} at ${placeOf(each)}`)}\n`,
-      );
+      const lines = answered.map((each) => `${printableLine(`available ${service}/${each.id} at ${placeOf(each)}`)}\n`);
       session.out.write(
         session.printer.format === 'json' ? `${JSON.stringify(answered.map(placeOf))}\n` : lines.join(''),
       );
@@ -69,7 +67,7 @@ export const serviceWait = defineVerb({
         : `; none is registered${id || tag ? '' : await serviceHint(session, service)}`;
     throw new ExitError(
       exitCodes.error,
-      `${what}: ${answered.length} of ${count} ${session.errorWords('answered')} after ${formatDuration(timeout)}${why}`,
+      `${what}: ${answered.length} of ${count} available after ${formatDuration(timeout)}${why}`,
     );
   },
 });

@@ -67,8 +67,8 @@ function wordsOf(text: string): readonly string[] {
   return words;
 }
 
-async function print({ out, printer, words }: Session, entry: JournalEntry): Promise<void> {
-  const line = printer.format === 'json' ? JSON.stringify(entry) : printableLine(entryRow(entry, words).join('  '));
+async function print({ out, printer }: Session, entry: JournalEntry): Promise<void> {
+  const line = printer.format === 'json' ? JSON.stringify(entry) : printableLine(entryRow(entry).join('  '));
   out.write(`${line}\n`);
 }
 

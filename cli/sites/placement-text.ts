@@ -4,7 +4,6 @@ import { printableLine } from '../../common/printable-text.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import type { Explanation } from '../../registry/journal/explanation.ts';
 import { isLost } from '../../registry/records/journal/journal-entry.ts';
-import { scriptWords, type Wording } from '../../registry/records/names/wording.ts';
 import { tierName } from '../../registry/records/routing/nearest-tier.ts';
 import { policyText, type ServicePolicy } from '../../registry/records/routing/service-policy.ts';
 import { timeText } from '../format/wall-time.ts';
@@ -13,11 +12,7 @@ import type { PlacedInstances, ReadTier } from './placed-instances.ts';
 type UnderPolicy = PlacedInstances & { readonly policy: ServicePolicy };
 
 /** `answered from dc2: dc1 has 0 of 3 passing since …` */
-function placementSummary(
-  { chosen, obstacle, tiers }: PlacedInstances,
-  explanation: Explanation,
-  words: Wording,
-): string {
+function placementSummary({ chosen, obstacle, tiers }: PlacedInstances, explanation: Explanation): string {
   const passed = chosen === undefined ? tiers : tiers.slice(0, tiers.indexOf(chosen));
   // A zone is no reason to leave its datacenter.
   const isWithin = chosen?.datacenter === tiers[0]!.datacenter;
@@ -26,28 +21,28 @@ function placementSummary(
     .map((tier) =>
       tierText(tier, tier.datacenter === tiers[0]!.datacenter && tier !== chosen ? explanation : undefined),
     );
-  const without = `not ${words('answered')}${obstacle === undefined ? '' : ', and clients get an error'}`;
-  return `${chosen === undefined ? without : `${words('answered from')} ${tierName(chosen)}`}: ${reasons.join('; ')}`;
+  const without = `not available${obstacle === undefined ? '' : ', and clients get an error'}`;
+  return `${chosen === undefined ? without : `served from ${tierName(chosen)}`}: ${reasons.join('; ')}`;
 }
 
-export function placementText(placed: UnderPolicy, explanation: Explanation, words: Wording): string {
+export function placementText(placed: UnderPolicy, explanation: Explanation): string {
   const { chosen, policy, tiers } = placed;
   const hasNoZone = policy.preferZone && tiers[0]!.zone === undefined;
   const lines = [
-    placementSummary(placed, explanation, words),
-    `  policy: ${policyText(policy, words)}; hosts go back after ${formatDuration(policy.failbackMs)}`,
+    placementSummary(placed, explanation),
+    `  policy: ${policyText(policy)}; hosts go back after ${formatDuration(policy.failbackMs)}`,
     ...tiers.map((tier) => `  ${tier === chosen ? '>' : ' '} ${tierText(tier)}`),
-    ...tagLines(placed, words),
+    ...tagLines(placed),
     ...(hasNoZone ? ['  clients in a zone may get less; --zone NAME shows what'] : []),
   ];
   return lines.map((line) => `${printableLine(line)}\n`).join('');
 }
 
 /** The tags that clients get from another place than the whole service. */
-function tagLines({ chosen, tags }: PlacedInstances, words: Wording): string[] {
+function tagLines({ chosen, tags }: PlacedInstances): string[] {
   return [...tags]
     .filter(([, place]) => chosen !== undefined && tierName(place) !== tierName(chosen))
-    .map(([tag, place]) => `  the tag ${tag} is ${words('answered from')} ${tierName(place)}`);
+    .map(([tag, place]) => `  the tag ${tag} is served from ${tierName(place)}`);
 }
 
 export function placementJson(placed: PlacedInstances, explanation: Explanation): object {
@@ -55,7 +50,7 @@ export function placementJson(placed: PlacedInstances, explanation: Explanation)
     const { datacenter, zone, passing, instances, problem } = tier;
     return { datacenter, zone, passing, total: instances.length, isChosen: tier === placed.chosen, problem };
   });
-  return { summary: placementSummary(placed, explanation, scriptWords), policy: placed.policy, tiers };
+  return { summary: placementSummary(placed, explanation), policy: placed.policy, tiers };
 }
 
 /** With the explanation of our own instances, it counts those that were lost, and says since when. */

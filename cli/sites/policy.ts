@@ -75,7 +75,7 @@ async function change(
   const update = policyRecords.update(storeOf(session), name, (stored) => changed(stored?.record));
   const { after = policyDefaults } = await withRoleAdvice(orExit(update), deployerOf(name));
   await warnOfAlias(session, name);
-  print(session, `policy of ${name}: ${policyText(after, session.words)}`, { service: name, ...after });
+  print(session, `policy of ${name}: ${policyText(after)}`, { service: name, ...after });
 }
 
 function noOwnPolicy(name: string): ExitError {

@@ -1,10 +1,10 @@
 // `auth setup`: users and roles for hosts, agents, DNS responders, proxies and readers, each
 // limited to its part of the registry (access/etcd-roles/wanted-access.ts).
 
-import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { type AccessStep, type ExistingAccess, planAccess } from '../../access/etcd-roles/access-plan.ts';
 import { takeStep } from '../../access/etcd-roles/change-access.ts';
+import { lackingGrants } from '../../access/etcd-roles/complete-roles.ts';
 import {
   type AgentServices,
   agentAccess,
@@ -69,10 +69,6 @@ export const authSetup = defineVerb({
   async run({ args, values, session }) {
     if (args.length > 0) throw badArgs('auth setup takes no arguments');
     const { steps, lacksKeeper } = await planFor(session, values);
-    for (const user of exposedUsers) {
-      const isNew = steps.some((step) => step.kind === 'add user' && step.user === user);
-      if (values.agent.length === 0 && !isNew) await warnIfPublished(passwordFile(values.dir, user), session.out);
-    }
     // The agents of --external-nodes get no right to these services on their own hosts.
     const services = values.externalNodes.length > 0 ? [] : values.services.map((name) => name.replaceAll('/', '-'));
     for (const node of values.dryRun ? [] : values.agent)
@@ -160,7 +156,17 @@ async function planFor(session: Session, chosen: Chosen): Promise<Plan> {
   const hasKeeper =
     (await orExit(joinStore(session).rolesOf(coreUser))) !== undefined ||
     [...registered.keys()].some((node) => existing.users.get(agentUser(node))?.includes(keeperRole));
-  return { steps: planAccess(wanted, existing), lacksKeeper: agent.length === 0 && keeper.length === 0 && !hasKeeper };
+  const isWhole = agent.length === 0 && keeper.length === 0;
+  // An etcd does not do this by itself after an upgrade.
+  const lacking = isWhole ? await orExit(lackingGrants(session.client, () => session.call())) : [];
+  const planned = planAccess(wanted, existing);
+  const nameOf = (step: AccessStep): string =>
+    step.kind === 'grant permission' ? step.role + step.permission.text : '';
+  const known = new Set(planned.map(nameOf));
+  return {
+    steps: [...planned, ...lacking.filter((step) => !known.has(nameOf(step)))],
+    lacksKeeper: isWhole && !hasKeeper,
+  };
 }
 
 function describe(step: AccessStep, directory: string): string {
@@ -236,28 +242,10 @@ function note(key: string, agents: Map<string, Set<string>>): void {
   }
 }
 
-/** The SHA-256 digest of each published password, by the name of its file. */
-const published: Readonly<Record<string, string>> = {
-  'rollcall-dns': '815788e8a031bc68f731082a19b9e2faef23be1ff3488025b0b471cd57a8f15d',
-  'rollcall-proxy': '97b025f837147e195ad78ed1a78533add507c44066cb59cef53a92e627dad348',
-  'rollcall-reader': '29523dd5ac7572ee8f9e9aae77f0ef0b073ebc7159319ab00ad646cc59f91da5',
-};
-
-/** The users that `auth setup` of 0.4.0 may have given a published password. */
-export const exposedUsers: readonly string[] = Object.keys(published);
-
-/**
- * Decides whether `auth setup` may take the password that a file already has, and tells the operator. The source of
- * 0.4.0 contained three such files, so everybody knows their passwords. The password in the file of a new user.
- * Undefined if there is none, or if it must be replaced.
- */
+/** The password that the file of a new user already has, if any. Tells the operator. */
 async function reusablePassword(path: string, out: Output): Promise<string | undefined> {
   const password = await firstLine(path);
   if (password.trim() === '') return undefined;
-  if (isPublished(password)) {
-    out.complain(`Warning: ${path} has a published password, which is never used. The user gets a new one.`);
-    return undefined;
-  }
   out.complain(`Reusing the existing password in ${path}.`);
   if (await othersCanRead(path)) {
     out.complain(`Warning: other users can read ${path}. It should belong to you, and have mode 0600.`);
@@ -265,20 +253,6 @@ async function reusablePassword(path: string, out: Output): Promise<string | und
   return password;
 }
 
-/** Warns about the file of an existing user. Its password stays, because running programs depend on it. */
-async function warnIfPublished(path: string, out: Output): Promise<void> {
-  // The command does not need this file, so it goes on if the file cannot be read.
-  if (!isPublished(await firstLine(path).catch(() => ''))) return;
-  out.complain(
-    `Warning: ${path} has a published password, and its user exists. ` +
-      'Change that password: see "From 0.4.0" in docs/reference/upgrading.md.',
-  );
-}
-
 async function firstLine(path: string): Promise<string> {
   return ((await textOfFile(path)) ?? '').split(/\r?\n/, 1)[0]!;
-}
-
-function isPublished(password: string): boolean {
-  return Object.values(published).includes(createHash('sha256').update(password.trim()).digest('hex'));
 }

@@ -42,8 +42,6 @@ export function resolvedUnit({ addresses, domains }: Responder): string[] {
     ]),
     "# With this scope, the address follows the machine's real ones, and is never the source of a packet.",
     `ExecStart=ip address replace ${linkAddress} dev ${link} scope site`,
-    '# The link of an older unit has a link-local address.',
-    `ExecStart=ip address flush dev ${link} to 169.254.0.0/16`,
     `ExecStart=resolvectl default-route ${link} no`,
     `ExecStart=resolvectl llmnr ${link} no`,
     `ExecStart=resolvectl dnssec ${link} no`,

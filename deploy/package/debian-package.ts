@@ -12,7 +12,6 @@ import {
   description,
   hostUser,
   serverUser,
-  sharedUserDropIn,
   summary,
   withSettingsAsTemplates,
 } from './installation.ts';
@@ -92,8 +91,6 @@ set -e
 if [ "$1" = purge ]; then
   # A mount point stays, but is emptied.
   rm -rf /var/lib/rollcall /var/log/rollcall /etc/rollcall || true
-  rm -f /etc/systemd/system/rollcall-*.service.d/${sharedUserDropIn}
-  rmdir /etc/systemd/system/rollcall-*.service.d 2>/dev/null || true
   # Backups stay.
   rmdir /var/lib/rollcall-backups 2>/dev/null || true
   # ${serverUser} stays too. The next new user would get its number, and with it the backups and

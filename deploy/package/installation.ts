@@ -16,8 +16,6 @@ This package contains its own Node.js.`;
 /** Each has a group of the same name. The core node and the backup unit run as `serverUser`. */
 export const hostUser = 'rollcall';
 export const serverUser = 'rollcall-server';
-/** The drop-in with which separate-users.ts keeps a core node on the host's user. */
-export const sharedUserDropIn = '00-shared-user.conf';
 
 /** Where a package keeps what it puts into /etc/rollcall. */
 const templates = 'usr/share/rollcall/etc';
@@ -68,11 +66,6 @@ for file in /etc/rollcall/rollcall*.env; do
   fi
   chmod o= "$file" && echo "rollcall: closed $file to other users" >&2
 done
-started() { [ ! -d /run/systemd/system ] || systemctl show --property=InvocationID rollcall-server.service || true; }
-before=$(started)
-# Not only in an upgrade: a removed package leaves its data.
-/usr/lib/rollcall/bin/separate-users ||
-  echo "rollcall: on a core node, run /usr/lib/rollcall/bin/separate-users again before you restart it" >&2
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload || true
   # One after the other, so that each is back soon. The guard and the core node are first, because
@@ -82,8 +75,6 @@ if [ -d /run/systemd/system ]; then
     # The rules for virtual addresses may have changed, and the old process would restore the old ones.
     systemctl try-restart rollcall-virtual.service || true
     for unit in rollcall-guard.service ${units}; do
-      # separate-users may have restarted the core node.
-      [ "$unit" != rollcall-server.service ] || [ "$(started)" = "$before" ] || continue
       systemctl try-restart "$unit" || true
     done
   fi

@@ -53,31 +53,6 @@ export async function bundledProgram(): Promise<Program> {
   return { modules };
 }
 
-/** bin/roles.ts imports each role on demand, and separate-users.ts needs only their option tables. */
-const withoutRoles: Plugin = {
-  name: 'without roles',
-  setup(bundler) {
-    bundler.onResolve({ filter: /.*/ }, ({ kind }) => (kind === 'dynamic-import' ? { external: true } : undefined));
-  },
-};
-
-/** separate-users.ts as one module. */
-export async function separateUsersModule(): Promise<Buffer> {
-  const { outputFiles } = await build({
-    entryPoints: [join(import.meta.dirname, 'separate-users.ts')],
-    bundle: true,
-    write: false,
-    format: 'esm',
-    platform: 'node',
-    target: 'node26',
-    banner: { js: `import { createRequire } from 'node:module';\nconst require = createRequire(import.meta.url);` },
-    external: unbundled,
-    logLevel: 'warning',
-    plugins: [withoutRoles],
-  });
-  return Buffer.from(outputFiles[0]!.contents);
-}
-
 /** The files of the npm package with the RocksDB binding for one platform. */
 export async function storeFiles(root: string, { os, cpu }: Platform): Promise<FileTree> {
   const binding = join(root, 'node_modules/rocksdb');

@@ -12,7 +12,7 @@ import { licenceTexts } from './licences.ts';
 import { manualPage } from './manual-page.ts';
 import { guardFlags, hostFlags, nodeFlag, serverFlags } from './node-flag.ts';
 import type { Architecture, Parts } from './parts.ts';
-import { type Program, separateUsersModule, storeFiles, storePackageName } from './program.ts';
+import { type Program, storeFiles, storePackageName } from './program.ts';
 
 export const home = 'usr/lib/rollcall';
 const documentation = 'usr/share/doc/rollcall';
@@ -25,10 +25,6 @@ export LD_LIBRARY_PATH="$home/lib\${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
 case "$1" in host | agent | dns | proxy) flag='${hostFlags.join(' ')}' ;; esac
 case "$1 $2" in 'guard '* | 'virtual maintain') flag='${guardFlags.join(' ')}' ;; esac
 exec "$home/bin/node" ${nodeFlag} $flag "$home/program/main.js" "$@"
-`;
-
-const separateUsersLauncher = `#!/bin/sh
-LD_LIBRARY_PATH=/${home}/lib exec /${home}/bin/node /${home}/separate-users.js
 `;
 
 /** What the program needs at run time, without settings and documentation. */
@@ -88,8 +84,6 @@ export async function systemTree(
   tree.file('usr/lib/sysusers.d/rollcall.conf', await read('deploy/package/sysusers.conf'));
   tree.file('usr/lib/udev/rules.d/86-rollcall.rules', await read('deploy/package/links.rules'));
   tree.file('usr/lib/NetworkManager/conf.d/86-rollcall.conf', await read('deploy/package/links.conf'));
-  tree.file(`${home}/bin/separate-users`, separateUsersLauncher, 0o755);
-  tree.file(`${home}/separate-users.js`, await separateUsersModule());
   for (const [shell, path] of completions) {
     tree.file(path, execFileSync(process.execPath, [join(root, 'bin/rollcall'), 'completion', shell]));
   }

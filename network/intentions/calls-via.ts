@@ -14,13 +14,9 @@ export interface CallsVia {
   readonly admitted: readonly string[];
   /** The addresses of the machine on all other interfaces. */
   readonly outside: readonly string[];
-  /** The guard is of a release that does not know the condition. */
-  readonly isIgnored: boolean;
   /** Why callers that follow the registry are refused. */
   readonly problem: string | undefined;
 }
-
-export const ignoredViaGap = 'its guard is too old for --calls-via; upgrade and restart it';
 
 /** Throws a UsageError. */
 export function checkCallsVia(names: readonly string[]): void {
@@ -31,7 +27,6 @@ export function checkCallsVia(names: readonly string[]): void {
 export function callsViaOf(
   interfaces: readonly string[],
   machine: Pick<SurveyFacts, 'addresses' | 'outward' | 'published'> & { readonly byName: InterfaceAddresses },
-  isIgnored: boolean,
 ): CallsVia | undefined {
   if (interfaces.length === 0) return undefined;
   const { addresses, byName, outward = [], published } = machine;
@@ -42,5 +37,5 @@ export function callsViaOf(
   const ofAdvertised = isAside ? `the advertised address is not on ${interfaces.join(' or ')}` : undefined;
   const cause = inside.length === 0 ? `${interfaces.join(' or ')} has no address` : ofAdvertised;
   const problem = cause && `--calls-via: ${cause}, so enforced services refuse other machines`;
-  return { interfaces, admitted, outside, isIgnored, problem };
+  return { interfaces, admitted, outside, problem };
 }

@@ -2,7 +2,6 @@
 
 import { type Endpoint, noNode } from '../../registry/records/intentions/guard-records.ts';
 import { distinct, type Gap, type GuardedContainer } from './callers.ts';
-import { ignoredViaGap } from './calls-via.ts';
 import type { KnownEndpoint, KnownService, MachineFacts } from './facts.ts';
 import { tokenOf } from './plan.ts';
 import { type Claim, type Holders, type Offer, offerText } from './port-claims.ts';
@@ -22,7 +21,6 @@ export function gapsOf(
     heldTest(machine),
   ];
   const textsOf = ({ host, port }: Offer): string[] => {
-    if (machine.via?.isIgnored) return [ignoredViaGap];
     const found = claims.get(offerText({ service, host, port })) ?? [];
     if (!found.some((it) => isHeld(it.address) || scope !== 'all' || isHeldElsewhere(places, machine.node, it)))
       return [`${host} is not an address of this machine, of its containers, or of another guarded instance`];

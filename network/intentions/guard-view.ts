@@ -56,8 +56,7 @@ export class GuardView {
 
   /** Never rejects. Resolves with the packets that the kernel has refused since the last request. */
   async ask(plan?: Plan): Promise<readonly DeniedPacket[]> {
-    const essence = (): string =>
-      JSON.stringify([this.state, this.status?.sshPorts, this.status?.leads, this.status?.knowsVia]);
+    const essence = (): string => JSON.stringify([this.state, this.status?.sshPorts, this.status?.leads]);
     const before = essence();
     try {
       const status = await this.#options.guard.ask(plan);

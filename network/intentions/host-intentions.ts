@@ -75,11 +75,9 @@ export class HostIntentions {
     this.#options = options;
     this.#memory = memory;
     const isReady = (): boolean => this.#isStarted && this.#local !== undefined;
-    // Only the plans of 0.5.0 lack this list.
-    const isOlder = last?.applied !== undefined && last.applied.sound === undefined;
     this.#knowledge = new Knowledge(
       { ...options, isReady, onChange: () => this.changed() },
-      { ...(last?.knowledge ?? noKnowledge), ...(isOlder && { tolerated: last.applied.guarded }) },
+      last?.knowledge ?? noKnowledge,
     );
     this.#sightings = new DeniedCallers(options);
     for (const sighting of last?.seen ?? []) this.#sightings.recall(sighting);
@@ -228,7 +226,6 @@ export class HostIntentions {
     registry.status.problems.set('intentions', [
       ...failures,
       ...(limitation === undefined ? [] : [`the guard ${limitation}`]),
-      ...(unclosed || !planned.plan.doors.length ? [] : ['its guard is of 0.5.0, and leaves redirected ports open']),
       ...problemsOf(planned, guard.state, guard.inKernel),
       ...(this.#knowledge.saved.weakened ?? []).flatMap(({ text, untilMs }) => (clock.wallMs() < untilMs ? text : [])),
     ]);
@@ -242,11 +239,7 @@ export class HostIntentions {
       { view: this.#footing.view, formerFilters: this.#guard.formerFilters },
     ];
     // A guard that is away gets no plan, and its first answer leads to a new one.
-    const gathered = this.#knowledge.gather(
-      local,
-      hasGuard ? (status ?? { sshPorts: [], knowsVia: true }) : undefined,
-      circumstances,
-    );
+    const gathered = this.#knowledge.gather(local, hasGuard ? (status ?? { sshPorts: [] }) : undefined, circumstances);
     this.#isOutdated = false;
     this.#observe({ reads: gathered.reads });
     const { intentions, saved } = this.#knowledge;
@@ -312,10 +305,10 @@ export class HostIntentions {
     const [{ machine, obstacles }, { intentions, saved }] = [this.#planned!, this.#knowledge];
     // A restored cluster uses its revisions a second time.
     const confirmed = this.#guard.confirmed.filter((it) => it.revision <= (intentions.get(it.service)?.revision ?? 0));
-    const [{ callers, published: addresses }, knowsTests] = [machine, status === undefined || 'unclosed' in status];
+    const { callers, published: addresses } = machine;
     return {
       records: recordsOf(machine, saved.containers, this.#guard.inKernel),
-      report: { guard: state, knowsTests, addresses, callers, obstacles, confirmed, seen: this.#sightings.all },
+      report: { guard: state, knowsTests: true, addresses, callers, obstacles, confirmed, seen: this.#sightings.all },
     };
   }
 }

@@ -54,7 +54,8 @@ export class HostMemory {
   async read(): Promise<Memory | undefined> {
     const [first, copy] = await Promise.all(this.#paths.map((path) => this.#read(path)));
     if (first !== undefined && first.digest === copy?.digest) this.#digest = first.digest;
-    return (first ?? copy)?.memory;
+    const memory = (first ?? copy)?.memory;
+    return memory && migrated(memory);
   }
 
   /** Resolves with the problem if it fails. */
@@ -91,4 +92,11 @@ export class HostMemory {
 /** A file with the right checksum has exactly what a host has written, so it needs no schema. */
 function isIntact(stored: unknown): stored is Stored {
   return isMapping(stored) && stored.memory !== undefined && stored.digest === digestOf(stored.memory);
+}
+
+/** Release 0.5.0 did not know which ports are sound. Those that it has reported as guarded stay available. */
+function migrated(memory: Memory): Memory {
+  const { applied, knowledge } = memory;
+  if (applied === undefined || applied.sound !== undefined) return memory;
+  return { ...memory, knowledge: { ...knowledge, tolerated: applied.guarded } };
 }

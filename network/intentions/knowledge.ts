@@ -169,7 +169,7 @@ export class Knowledge {
   /** `guard` is undefined on a machine without one, which has only the callers of its settings. */
   gather(
     local: LocalFacts,
-    guard: Pick<GuardStatus, 'knowsVia' | 'leads' | 'sshPorts'> | undefined,
+    guard: Pick<GuardStatus, 'leads' | 'sshPorts'> | undefined,
     circumstances: Circumstances,
   ): Gathered {
     const { allows, callsVia = [], node, stamped, trusted } = this.#options;
@@ -225,7 +225,7 @@ export class Knowledge {
       gaps: containerGaps(containers, claims),
       leads: guard?.leads ?? [],
       tolerated: this.saved.tolerated ?? [],
-      via: callsViaOf(callsVia, { ...survey, byName }, hasGuard && !guard.knowsVia),
+      via: callsViaOf(callsVia, { ...survey, byName }),
     };
     this.saved = { ...this.saved, claims, containers, departed, survey };
     const isRead = hasGuard && this.#follow(machine, circumstances);

@@ -123,9 +123,9 @@ export const guardStatusSchema = v.object({
   filters: field.omittable(v.array(v.number())),
   /** Why the latest plan is not applied or not saved. */
   problem: field.optionalString,
-  /** The ids of the doors that deny a connection which the kernel cannot close. A guard of 0.5.0 lacks this field. */
+  /** The ids of the doors that deny a connection which the kernel cannot close. */
   unclosed: field.omittable(v.array(v.number())),
-  /** It applies the `via` of doors. A guard of 0.6.0 takes such a plan too, but ignores that field. */
+  /** Only hosts of 0.7.0 read it. */
   knowsVia: field.omittable(v.boolean()),
   /** Those of the last hour. */
   leads: field.omittable(v.array(leadSchema)),

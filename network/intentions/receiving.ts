@@ -88,7 +88,7 @@ export function receiving(machine: MachineFacts, known: KnownService, holders: H
   ];
   const keyOf = (claim: Claim): string => endpointKey(service, machine.node, claim);
   const { reported, sound } = gapsOf(machine, known, holders);
-  const offered = new Set([...sound, ...(isEnforced && !via?.isIgnored ? machine.tolerated : [])]);
+  const offered = new Set([...sound, ...(isEnforced ? machine.tolerated : [])]);
   const guarded = registered.filter((it) => own.has(endpointText(it)) && offered.has(offerText(it)));
   const unfiltered = new Set(placed.flatMap((it) => (isEnforced && keptAt(revisionOf(it)).length > 0 ? it.port : [])));
   return {
@@ -102,7 +102,7 @@ export function receiving(machine: MachineFacts, known: KnownService, holders: H
     sound,
     reported: {
       ...reported,
-      ...(via?.isIgnored === false && {
+      ...(via && {
         via: { interfaces: via.interfaces, outside: via.outside, ...(via.problem && { problem: via.problem }) },
       }),
     },

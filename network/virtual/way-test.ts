@@ -15,8 +15,6 @@ import { readLedger, readLinks, readRoutes, readSetup } from './network-tools.ts
 export interface TestedWay {
   readonly setup: Setup;
   readonly overlaps: readonly string[];
-  /** The bridge is that of 0.6.0 or older, whose address systemd gives to the machine's own name. */
-  readonly isOlder: boolean;
   /** How many addresses are taken; 0 if this user may not know. */
   readonly taken: number;
   readonly name: string;
@@ -46,9 +44,7 @@ export async function testWay(domain: string, random: Random): Promise<TestedWay
   ]);
   const rules = nft === undefined ? undefined : { nft, iptables };
   const taken = (await readLedger(setup, random))?.size ?? 0;
-  const gateway = links.flatMap(({ addresses }) => addresses).find(({ address }) => address === setup.range.gateway);
-  const isOlder = gateway?.isDeprecated === false;
-  return { setup, isOlder, taken, overlaps: overlapsOf(setup.range, links, routes), name, found, outcome, rules };
+  return { setup, taken, overlaps: overlapsOf(setup.range, links, routes), name, found, outcome, rules };
 }
 
 function greeting(host: string): Promise<string> {

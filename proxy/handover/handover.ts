@@ -14,7 +14,6 @@ import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { TransientSet } from '../../common/runtime/transient-map.ts';
 import { Attempts } from '../attempts/attempts.ts';
 import type { SavedWork } from '../attempts/history.ts';
-import type { Limits } from '../attempts/limits.ts';
 import type { Work } from '../attempts/work.ts';
 import type { Departure } from '../http/client-request.ts';
 import type { HttpSides } from '../http/http-sides.ts';
@@ -197,24 +196,13 @@ function resumeJoined(joined: JoinedSockets, context: TunnelContext): SavedWork 
     ended: () => {},
     record: () => saved.record,
   };
-  const attempts = new Attempts(context, work, { ...saved, limits: limitsOf(saved) });
+  const attempts = new Attempts(context, work, saved);
   const attempt = attempts.resume(saved, { isHeard: saved.bytesReceived > 0 });
   const { socket } = joined.instance;
   if (socket instanceof InstanceSocket) attempt.use(socket);
   attempt.joined(joined.dialogue);
   joined.owner = { attempts, attempt, turns: context.turns };
   return saved;
-}
-
-/** Version 0.4.0 does not say which settings of a route were explicit, but these two had no default. */
-function limitsOf({ limits, target }: SavedWork): Limits {
-  if (limits.way !== undefined || !('listen' in target)) return limits;
-  const { idleMs, unmatchedMs } = limits;
-  const fixed = {
-    ...(idleMs > 0 && { idleTimeoutMs: idleMs }),
-    ...(unmatchedMs > 0 && { unmatchedTimeoutMs: unmatchedMs }),
-  };
-  return { ...limits, fixed };
 }
 
 /** The first flow is long enough for every connection to end its pause. */

@@ -1,13 +1,13 @@
 // What the keeper says about services, as far as a partial reader needs it. It watches the keeper's
 // key, and the record of each label in use (registry/records/keeper/service-labels.ts). It reads the hashes of all labels
 // only while unknown names are too many to look up, or if it serves as a fallback. It follows the list
-// of all names only if nobody writes labels: under a keeper of version 0.2, or before the first keeper.
+// of all names only if nobody writes labels: before the first keeper.
 
 import type { Mirror } from '../../common/client/watch/mirror.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { decisionMaxMs } from '../catalog/may-be-held.ts';
-import { indexedKey, isCatchingUp, keeperRecord, keepsIndexes } from '../records/keeper/keeper-keys.ts';
+import { indexedKey, isCatchingUp, keeperRecord } from '../records/keeper/keeper-keys.ts';
 import {
   bucketHas,
   hashOfLabel,
@@ -69,8 +69,7 @@ export class ServiceDirectory {
 
   /** There is a keeper that writes labels and addresses. */
   get isIndexing(): boolean {
-    const value = this.#keeperKeys?.get(keeperRecord.under(this.#options.prefix).key());
-    return value !== undefined && keepsIndexes(value);
+    return this.#keeperKeys?.has(keeperRecord.under(this.#options.prefix).key()) === true;
   }
 
   /** Whether a name that is not listed is no service, or only just became one. */
@@ -87,7 +86,7 @@ export class ServiceDirectory {
   /** Whether a keeper has written this index completely, and no older one has taken over since. */
   has(index: 'labels' | 'addresses'): boolean {
     const isMarked = this.#keeperKeys?.has(indexedKey(index, this.#options.prefix)) === true;
-    return isMarked && (this.keeper === 'none' || this.isIndexing);
+    return isMarked;
   }
 
   /** Undefined if they are not known. The empty label has the empty name if the lists are complete. */

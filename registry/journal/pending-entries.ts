@@ -76,7 +76,7 @@ function wholeEntry(earlier: JournalEntry, later: JournalEntry): JournalEntry | 
   if (event === 'expired' && later.event === 'held') return { ...later, before };
   const isDead = event === 'held' && before !== undefined && later.event === 'released' && isLost(later);
   if (!isDead) return undefined;
-  return { ...later, event: 'expired', before, cause: `its agent went silent, and ${later.cause}`, actor: '' };
+  return { ...later, event: 'expired', before, cause: `its agent became unreachable, and ${later.cause}`, actor: '' };
 }
 
 /** One entry for both, which are about the same subject; `later` happened last. */

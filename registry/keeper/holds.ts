@@ -236,8 +236,8 @@ function holdSeconds({ instance, lease }: Loss): number {
 function recordOf(loss: Loss, sinceMs: number): HeldRecord {
   const { agent, expiredRevision, instance, lease, value } = loss;
   const reason = isProbeable(instance)
-    ? 'its agent went silent, but it accepts connections'
-    : 'its agent went silent, and it has no TCP port that could be probed';
+    ? 'its agent became unreachable, but it accepts connections'
+    : 'its agent became unreachable, and it has no TCP port that could be probed';
   const untilMs = sinceMs + holdSeconds(loss) * 1000;
   return { sinceMs, untilMs, reason, value, holder: lease.holder, expiredRevision, agent };
 }

@@ -7,7 +7,7 @@ import type { KeyValue, RequestOp } from '../../common/wire/api/generated/messag
 import { put, remove } from '../../common/wire/api/txn.ts';
 import { callsOf } from '../records/call-limits.ts';
 import { instanceRecords } from '../records/instances/instance-value.ts';
-import { indexedKey, keeperRecord, keepsIndexes } from '../records/keeper/keeper-keys.ts';
+import { indexedKey } from '../records/keeper/keeper-keys.ts';
 import { addressRecords, hintsPrefix } from '../records/keeper/service-labels.ts';
 import { type KeyLayout, rollcallLayout } from '../records/layouts/key-layout.ts';
 import { nodeRecords } from '../records/nodes/node.ts';
@@ -34,11 +34,8 @@ export class ListAddresses implements Duty {
   }
 
   /** Every write can be repeated, so a batch that comes again ends in the same state. */
-  async handle({ changes, events, followsGap }: ChangeBatch): Promise<void> {
-    const { prefix } = this.#context;
-    const keeper = Buffer.from(keeperRecord.under(prefix).key());
-    const followsOlder = events.some(({ prevKv }) => prevKv?.key.equals(keeper) && !keepsIndexes(prevKv.value));
-    if (!this.#isLoaded || followsGap || followsOlder) await this.#load(followsGap || followsOlder);
+  async handle({ changes, followsGap }: ChangeBatch): Promise<void> {
+    if (!this.#isLoaded || followsGap) await this.#load(followsGap);
     const hints = new Map<string, boolean>();
     for (const { after, before } of changes) {
       const [old, now] = [this.#hintOf(before), this.#hintOf(after)];

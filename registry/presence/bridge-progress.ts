@@ -23,12 +23,6 @@ import {
 } from '../records/sync/sync-records.ts';
 import type { Drain } from './drain-progress.ts';
 
-export interface ConcernedBridge {
-  readonly node: string;
-  /** False for a bridge of 0.3.0. */
-  readonly reportsDrains: boolean;
-}
-
 export interface BridgeProgress {
   /** The bridges that have not reported on every instance. */
   readonly missing: readonly string[];
@@ -36,10 +30,7 @@ export interface BridgeProgress {
 }
 
 /** A bridge that does not run counts if Consul may have one of the instances. */
-export async function concernedBridges(
-  access: StoreAccess,
-  instances: Drain['instances'],
-): Promise<readonly ConcernedBridge[]> {
+export async function concernedBridges(access: StoreAccess, instances: Drain['instances']): Promise<readonly string[]> {
   const keys = new Set<string>();
   try {
     const range = { ...syncRecords.range, keysOnly: true };
@@ -64,18 +55,15 @@ export async function concernedBridges(
     const isWorking =
       isBridgeSource(status?.source) && keys.has(syncLeaderRecords.key(node)) && status?.trouble === undefined;
     const hasHost = hosts.some((host) => keys.has(syncListPrefix(node, copiedNodes) + host));
-    return hasExports || isWorking || hasHost
-      ? { node, reportsDrains: status === undefined || status.reportsDrains === true }
-      : [];
+    return hasExports || isWorking || hasHost ? node : [];
   });
 }
 
 export async function bridgeProgress(
   access: StoreAccess,
-  bridges: readonly ConcernedBridge[],
+  nodes: readonly string[],
   instances: Drain['instances'],
 ): Promise<BridgeProgress> {
-  const nodes = bridges.flatMap(({ node, reportsDrains }) => (reportsDrains ? node : []));
   const marked = nodes.length === 0 ? [] : await markedNow(access, instances);
   const questions = nodes.flatMap((node) =>
     marked.map(({ service, slot }) => ({

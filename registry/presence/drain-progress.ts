@@ -35,8 +35,6 @@ export interface DrainProgress {
 }
 
 export interface ClusterProgress extends DrainProgress {
-  /** How many readers in another datacenter are of a release that does not say what it uses here. */
-  readonly unable: number;
   /** All that have a record in that cluster, whatever they follow. */
   readonly readers: readonly Reporter[];
 }
@@ -119,7 +117,6 @@ export async function drainProgress(
     open: open.filter((traffic) => !isUnconfirmed(traffic)),
     confirmed: readers.length - behind.length,
     missing: missing.sort(),
-    unable: remote === undefined ? 0 : records.filter(({ remotes }) => remotes === undefined).length,
     readers: kvs.map(({ key }) => readerOfName(readerRecords.nameOf(key))),
     ttlSeconds: Math.max(0, ...readers.map(({ ttlSeconds }) => ttlSeconds)),
   };

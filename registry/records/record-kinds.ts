@@ -5,6 +5,7 @@ import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts'
 import { compareText } from '../../common/runtime/compare-text.ts';
 import * as acl from './access/acl-records.ts';
 import * as join from './access/join-records.ts';
+import * as migrationRecord from './access/migration-record.ts';
 import * as signIn from './access/sign-in-records.ts';
 import { RecordKind } from './declaration.ts';
 import * as drainedInstances from './drains/drained-instances.ts';
@@ -41,6 +42,7 @@ const modules: readonly object[] = [
   signIn,
   drainedInstances,
   formatGuard,
+  migrationRecord,
   instanceValue,
   tagOverride,
   guard,

@@ -11,7 +11,6 @@ import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { Task, type TaskOptions } from '../../common/runtime/tasks/task.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { decorated, withCaller } from '../../common/wire/api/decorated-service.ts';
-import { staleCallersEveryMs, withdrawStaleCallers } from '../../network/intentions/stale-callers.ts';
 import { authorityRecord, coreRecords, expulsionRecord } from '../../registry/records/access/join-records.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import { joinPeer } from '../service/fleet-calls.ts';
@@ -29,8 +28,6 @@ const upkeepEveryMs = 250;
 const upkeepPerHostMs = 0.1;
 /** The view has usually seen the last steps by then. */
 const hurriedMs = 20;
-/** A review reads a record or two of each host. */
-const reviewPerHostMs = 2;
 const usualRetry = { minMs: upkeepEveryMs, maxMs: 1_000 } as const;
 
 export interface CoreDutiesOptions
@@ -105,15 +102,6 @@ export function openCoreDuties(options: CoreDutiesOptions): CoreDuties {
     if (node.raft.role === 'leader' && view.isLive) await renewLinks();
     return linksEveryMs;
   };
-  let reviewedAt = 0;
-  const reviewCallers = async (): Promise<number> => {
-    const { nodeChanges } = view;
-    if (node.raft.role === 'leader' && nodeChanges !== reviewedAt) {
-      await withdrawStaleCallers(store, log);
-      reviewedAt = nodeChanges;
-    }
-    return staleCallersEveryMs + view.records.hosts.size * reviewPerHostMs;
-  };
   // Each has a loop of its own, so that a slow cluster does not delay a certificate. Links keep their pace after a
   // failure: the next answer may be the only one that names the successors of a core node.
   const links = repeat('renew the links to other datacenters', tendLinks, options, {
@@ -127,7 +115,6 @@ export function openCoreDuties(options: CoreDutiesOptions): CoreDuties {
     repeat('renew the certificates of this node', () => identity.renewIfDue(), options),
     repeat('get the CA from another core node', () => upkeep.fetchKeys(), options, questionPauses),
     repeat('keep the records of joined machines', follow, options),
-    repeat('withdraw the callers of old hosts', reviewCallers, options),
   ];
   return {
     entrance: new Entrance({ ...parts, isSettled: () => upkeep.isSettled }),

@@ -272,7 +272,7 @@ async function adoptInGroup(start: Start, { others, token }: CoreGroup): Promise
   if (await isRunning(token, start)) return join(start, token);
   throw new StartError(
     '--core-nodes: this node has the data of a cluster that was not started with --init, and its members would not ' +
-      'reach each other with TLS. Nothing was changed; see "From the manifests of 0.2.0" in docs/reference/upgrading.md',
+      'reach each other with TLS. Nothing was changed. Let the peer ports accept plaintext too, until all members have certificates',
   );
 }
 

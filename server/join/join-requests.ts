@@ -50,7 +50,6 @@ export function hostRequest(fields: Fields): join.HostRequest {
     node: text(fields.node, 'node', nodeName),
     formerNode: optional(fields.formerNode, 'formerNode', nodeName),
     datacenter: optional(fields.datacenter, 'datacenter', (name) => labelProblem('datacenter', name)),
-    canChangeKey: fields.canChangeKey === true,
     isFormerOver: fields.isFormerOver === true,
     home: optional(fields.home, 'home'),
     mayBeCopy: fields.mayBeCopy === true,

@@ -102,8 +102,6 @@ export interface CoreNodeOptions extends TaskEnvironment, NodeSettings {
   readonly openInterruptedStore: () => Promise<InterruptedStore | null>;
   /** Temporary storage for a snapshot that is being sent to a client. */
   readonly openSpool: () => Promise<Spool>;
-  /** Notes in the data directory whether authentication is on; resolves when that is durable. */
-  readonly recordAuthentication?: (isOn: boolean) => Promise<void>;
   /** Notes in the data directory when a client got a whole snapshot, in wall-clock ms. */
   readonly recordBackup?: (atMs: number) => Promise<void>;
   readonly passwords: Passwords;

@@ -41,7 +41,7 @@ export interface CoreNode extends Omit<NodeService, 'stop'>, Pick<State, 'store'
   readonly hasUsers: boolean;
   /** Calls `listener` after every change of `hasUsers`, and of users and roles. */
   onUsersChange(listener: () => void): void;
-  readonly users: Pick<AuthStore, 'find' | 'rangesOf' | 'userNames'>;
+  readonly users: Pick<AuthStore, 'find' | 'rangesOf' | 'roleNames' | 'userNames'>;
   readonly raft: Raft;
   readonly replica: Replica;
   readonly watches: WatchHub;
@@ -145,7 +145,6 @@ function startNode({ options, budgets, durable, state, stateOptions, failure }: 
     random: options.random,
     linearize: () => replica.linearize(),
   });
-  recordAuthentication(state.auth, options, onFailure);
   const acceptToken: AcceptToken = (command) => simpleTokens.accept(command);
   const opened = openReplica({
     options,
@@ -232,20 +231,6 @@ function startNode({ options, budgets, durable, state, stateOptions, failure }: 
       return stopping;
     },
   };
-}
-
-/**
- * Only a change to off is recorded as off: at the start, the command that turned authentication on
- * may still be ahead in the log.
- */
-function recordAuthentication(auth: AuthStore, options: CoreNodeOptions, onFailure: (error: Error) => void): void {
-  let wasOn = false;
-  const record = (): void => {
-    if (auth.enabled !== wasOn) options.recordAuthentication?.(auth.enabled).catch(onFailure);
-    wasOn = auth.enabled;
-  };
-  auth.onChange(record);
-  record();
 }
 
 /**

@@ -6,7 +6,6 @@ import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
 import { callerPath } from '../../common/wire/api/caller-path.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { auditedService } from '../audit/audited-service.ts';
-import { membersKnowAuth } from '../auth/members-know-auth.ts';
 import { Permissions } from '../auth/permissions.ts';
 import type { Tokens } from '../auth/tokens.ts';
 import type { Quota } from '../cluster/quota.ts';
@@ -131,14 +130,6 @@ export function nodeService(parts: NodeServiceParts): NodeService {
       headers,
       linearize,
       propose,
-      recordEnabled: () => options.recordAuthentication?.(true),
-      membersKnowAuth: () =>
-        membersKnowAuth({
-          store: state.auth,
-          others: () =>
-            membership.members.filter(({ id }) => id !== identity.memberId && options.connectedSince(id) !== undefined),
-          ask: (member, name, body) => replica.askMember(member, name, body),
-        }),
       turns,
       clients,
     }),

@@ -3,7 +3,6 @@
 
 import { Applier } from '../apply/applier.ts';
 import type { AcceptToken } from '../apply/auth-apply.ts';
-import { authQuestionName } from '../auth/members-know-auth.ts';
 import { hashAnswer, hashQuestionName } from '../cluster/corruption-check.ts';
 import { Publisher } from '../cluster/publisher.ts';
 import type { Compactor } from '../mvcc/compactor.ts';
@@ -114,7 +113,8 @@ export function openReplica(parts: OpenReplicaOptions): OpenedReplica {
     leases: duties.leases,
     answers: new Map<string, Answerer>([
       [hashQuestionName, (question) => hashAnswer(store, question)],
-      [authQuestionName, (question) => question],
+      // Members of 0.7.0 ask this before they take a password.
+      ['knowsAuthentication', (question) => question],
       [statusQuestionName, parts.answerStatus],
       [
         lateInputName,

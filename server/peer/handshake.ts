@@ -5,6 +5,7 @@
 
 import type { IncomingHttpHeaders } from 'node:http';
 import { attempt } from '../../common/runtime/attempt.ts';
+import { releaseRefusal } from '../../common/version.ts';
 
 /** An identity without proof: TLS client certificates are checked by the peer port. */
 export interface Greeting {
@@ -35,12 +36,6 @@ export interface ProtocolRange {
   readonly max: number;
 }
 
-/**
- * The first version of members that check what users may do. While authentication is enabled, no
- * older one is spoken: such a member would serve every client.
- */
-export const authProtocol = 2;
-
 /** What the dialed member reports about itself, whether it accepts or refuses. */
 export interface HandshakeAnswer {
   readonly clusterId: bigint;
@@ -61,7 +56,7 @@ export type RefusalReason =
   | 'objection'
   | 'busy'
   | 'closing'
-  /** The other end is not a member of ours: another program, or an older release. */
+  /** The other end is not a member of ours. */
   | 'notAMember';
 
 export interface Refusal {
@@ -179,10 +174,12 @@ export function judgeGreeting(greeting: Greeting, local: LocalView): Verdict {
     const detail = `the request is for member ${hexId(greeting.to)}, this is ${hexId(answer.memberId)}`;
     return refuse('wrongReceiver', `${detail}: two members have the same peer URL, or an old one is still running`);
   }
+  const tooOld = releaseRefusal(greeting.serverVersion);
+  if (tooOld !== undefined) return refuse('incompatibleVersion', tooOld);
   if (commonVersion(greeting.protocol, answer.protocol) === undefined) {
     const detail = `incompatible version: ${greeting.serverVersion} speaks peer protocol ${rangeText(greeting.protocol)}`;
     const both = `${detail}, ${answer.serverVersion} speaks ${rangeText(answer.protocol)}`;
-    return refuse('incompatibleVersion', both + authHint(greeting.protocol, answer.protocol));
+    return refuse('incompatibleVersion', both);
   }
   if (greeting.from === answer.memberId) {
     return refuse('ownIdentity', `member ${hexId(greeting.from)} was dialed by itself or by a copy of itself`);
@@ -191,14 +188,6 @@ export function judgeGreeting(greeting: Greeting, local: LocalView): Verdict {
   if (local.isMember(greeting.from)) return { kind: 'member' };
   if (greeting.membershipIndex > local.membershipIndex) return { kind: 'guest' };
   return refuse('memberUnknown', `member ${hexId(greeting.from)} is not in the cluster`);
-}
-
-const authRefusal = 'authentication is enabled, and the older member does not know it; upgrade that member';
-
-/** Explains a refusal whose only reason is that authentication is enabled at one side. */
-function authHint(one: ProtocolRange, other: ProtocolRange): string {
-  const isOnlyAuth = Math.min(one.max, other.max) < authProtocol && Math.max(one.min, other.min) === authProtocol;
-  return isOnlyAuth ? `: ${authRefusal}` : '';
 }
 
 /** The newest version that both speak. */
@@ -211,7 +200,7 @@ export function commonVersion(a: ProtocolRange, b: ProtocolRange): number | unde
 export function judgeAnswer(headers: IncomingHttpHeaders, greeting: Greeting): Refusal | undefined {
   const clusterId = parseOne(headers['x-etcd-cluster-id'], parseId);
   const memberId = parseOne(headers['x-server-from'], parseId);
-  const protocol = protocolOf(headers);
+  const protocol = parseOne(headers['x-rollcall-protocol'], parseRange);
   if (clusterId === undefined || memberId === undefined || protocol === undefined) {
     return { reason: 'notAMember', detail: 'the program that answers there does not speak the peer protocol' };
   }
@@ -222,8 +211,10 @@ export function judgeAnswer(headers: IncomingHttpHeaders, greeting: Greeting): R
   if (memberId !== greeting.to) {
     return { reason: 'wrongReceiver', detail: `member ${hexId(memberId)} answers there, not ${hexId(greeting.to)}` };
   }
+  const tooOld = releaseRefusal(parseOne(headers['x-server-version'], parseVersion));
+  if (tooOld !== undefined) return { reason: 'incompatibleVersion', detail: tooOld };
   if (commonVersion(protocol, greeting.protocol) === undefined) {
-    const detail = `the peer speaks protocol ${rangeText(protocol)}${authHint(protocol, greeting.protocol)}`;
+    const detail = `the peer speaks protocol ${rangeText(protocol)}`;
     return { reason: 'incompatibleVersion', detail };
   }
   return undefined;
@@ -238,14 +229,7 @@ export function readRefusal(status: number, headers: IncomingHttpHeaders, body: 
   // A removal counts only if it comes from our own cluster, because it stops this member.
   const foreign = parseOne(headers['x-etcd-cluster-id'], parseId) !== greeting.clusterId;
   if (foreign && reason === 'memberRemoved') return { reason: 'clusterMismatch', detail: body };
-  const protocol = protocolOf(headers);
-  const isUnexplained = reason === 'incompatibleVersion' && protocol !== undefined && !body.includes(authRefusal);
-  const hint = isUnexplained ? authHint(protocol, greeting.protocol) : '';
-  return { reason: reason as RefusalReason, detail: body + hint };
-}
-
-export function protocolOf(headers: IncomingHttpHeaders): ProtocolRange | undefined {
-  return parseOne(headers['x-rollcall-protocol'], parseRange);
+  return { reason: reason as RefusalReason, detail: body };
 }
 
 function rangeText({ min, max }: ProtocolRange): string {

@@ -7,15 +7,7 @@ import { assert } from '../../common/runtime/assert.ts';
 import { backoffMs } from '../../common/runtime/backoff.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
-import {
-  type Greeting,
-  greetingHeaders,
-  hexId,
-  judgeAnswer,
-  protocolOf,
-  type Refusal,
-  readRefusal,
-} from './handshake.ts';
+import { type Greeting, greetingHeaders, hexId, judgeAnswer, type Refusal, readRefusal } from './handshake.ts';
 import type { PeerLimits } from './limits.ts';
 import { encodeFrame, messageBytesBound } from './message-codec.ts';
 import type { PeerMessage } from './peer-message.ts';
@@ -56,8 +48,6 @@ type State =
       readonly socket: PeerSocket;
       readonly sinceMs: number;
       readonly url: string;
-      /** The newest version of the protocol that the peer speaks. */
-      readonly protocolMax: number;
       readonly roundTrip: RoundTrip;
     }
   | { readonly kind: 'waiting'; readonly timer: Timer; readonly refused: boolean }
@@ -94,11 +84,6 @@ export class OutgoingLink {
   /** When the connection was opened, on the monotonic clock; undefined if it is not open. */
   get openSinceMs(): number | undefined {
     return this.#state.kind === 'open' ? this.#state.sinceMs : undefined;
-  }
-
-  /** Undefined while not connected. */
-  get protocolMax(): number | undefined {
-    return this.#state.kind === 'open' ? this.#state.protocolMax : undefined;
   }
 
   get roundTripMs(): number | undefined {
@@ -201,16 +186,6 @@ export class OutgoingLink {
     return [...new Set(this.#state.kind === 'open' ? [this.#state.url, ...known] : known)];
   }
 
-  /** Closes an open connection; the next one needs a new handshake. */
-  redial(code: number, reason: string): void {
-    if (this.#state.kind !== 'open') return;
-    const { socket, url } = this.#state;
-    this.#ended(reason);
-    this.#retryLater(reason, url, true);
-    socket.close(code, reason);
-    this.#options.onLost();
-  }
-
   /** Closes the link permanently. Queued messages are sent first, as far as possible. */
   close(code: number, reason: string): void {
     const state = this.#state;
@@ -272,8 +247,7 @@ export class OutgoingLink {
   #opened(socket: PeerSocket, url: string, headers: IncomingHttpHeaders): void {
     const { clock, limits, log, onOpen, onRoundTrip } = this.#options;
     const roundTrip = new RoundTrip(limits.silentPingsMax);
-    const protocolMax = protocolOf(headers)!.max;
-    this.#state = { kind: 'open', socket, sinceMs: clock.monotonicMs(), url, protocolMax, roundTrip };
+    this.#state = { kind: 'open', socket, sinceMs: clock.monotonicMs(), url, roundTrip };
     this.#loggedTrouble.clear();
     socket.start({
       // The other side sends on its own link; anything it sends here is ignored.

@@ -40,7 +40,7 @@ import {
 export class PeerTransport {
   readonly #options: PeerTransportOptions;
   readonly #limits: PeerLimits;
-  #answer: HandshakeAnswer;
+  readonly #answer: HandshakeAnswer;
   readonly #incarnation: bigint;
   readonly #local: LocalView;
   readonly #refusals: RefusalLog;
@@ -104,24 +104,6 @@ export class PeerTransport {
       const link = this.#outgoing.get(id);
       if (link === undefined) this.#connect(id, urls);
       else link.setUrls(urls);
-    }
-  }
-
-  /**
-   * Sets the oldest version of the protocol that this member still speaks. Peers that speak only
-   * older ones are disconnected, and refused from now on.
-   */
-  requireProtocol(min: number): void {
-    if (this.#closed || min === this.#answer.protocol.min) return;
-    this.#answer = { ...this.#answer, protocol: { ...this.#answer.protocol, min } };
-    const reason = `this member speaks no peer protocol before ${min} any more`;
-    for (const [id, link] of this.#outgoing) {
-      if ((link.protocolMax ?? min) >= min) continue;
-      this.#outgoingSnapshots.abort(id, reason);
-      link.redial(closeCode.noLongerPeer, reason);
-    }
-    for (const link of [...this.#incoming.values()]) {
-      if (link.greeting.protocol.max < min) link.close(closeCode.noLongerPeer, reason);
     }
   }
 
@@ -203,8 +185,7 @@ export class PeerTransport {
       return this.#refuse({ reason: 'busy', detail: 'too many members that are unknown here' }, remote, greeting);
     }
     const accept = (socket: PeerSocket): void => {
-      const isOutdated = greeting.protocol.max < this.#answer.protocol.min;
-      if (this.#closed || isOutdated) socket.terminate();
+      if (this.#closed) socket.terminate();
       else if (purpose === 'snapshot') this.#incomingSnapshots.accept(greeting, socket);
       else this.#accept(greeting, isGuest, socket);
     };

@@ -2,15 +2,14 @@
 // incoming connection, and the numbers for metrics.
 
 import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
-import { authProtocol, type Greeting, type ProtocolRange } from './handshake.ts';
+import type { Greeting, ProtocolRange } from './handshake.ts';
 import type { PeerLimits } from './limits.ts';
 import type { LinkCounts } from './outgoing-link.ts';
 import type { PeerMessage } from './peer-message.ts';
 import type { Dial, PeerSocket } from './peer-socket.ts';
 import type { OpenSnapshotSink } from './snapshot-stream.ts';
 
-/** The messages of both versions are the same. Members that speak version 2 know authentication. */
-export const peerProtocol: ProtocolRange = { min: 1, max: authProtocol };
+export const peerProtocol: ProtocolRange = { min: 2, max: 2 };
 
 /** The members after the last applied membership change. */
 export interface PeerSet {

@@ -26,8 +26,6 @@ export interface ApplyLoopOptions {
   readonly onLong: () => void;
   /** Called whenever such an entry is interrupted. Some of its commands may have taken effect. */
   readonly onInterrupted: () => void;
-  /** Called after such an entry, with the time that it took. */
-  readonly onLongOver: (tookMs: number) => void;
   /** Called when the entry has been applied. */
   readonly onApplied: (entry: Entry, results: readonly CommandResult[]) => void;
   /** Called when applying resumes after a wait. */
@@ -151,7 +149,7 @@ export class ApplyLoop {
   }
 
   #goOn(forMs: number): void {
-    const { clock, onApplied, onInterrupted, onLongOver, sliceMs, store } = this.#options;
+    const { clock, onApplied, onInterrupted, sliceMs, store } = this.#options;
     const long = this.#long;
     if (long === undefined) return;
     store.whenWhole = undefined;
@@ -159,7 +157,6 @@ export class ApplyLoop {
     if (step.done === true) {
       this.#long = undefined;
       onApplied(long.entry, step.value);
-      onLongOver(clock.monotonicMs() - long.beganMs);
       long.end();
       return;
     }

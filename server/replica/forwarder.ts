@@ -135,11 +135,6 @@ export class Forwarder {
     }
   }
 
-  async renew(leader: bigint, lease: bigint): Promise<number | null> {
-    const answer = await this.#ask(leader, (id) => ({ kind: 'keepAlive', id, lease }));
-    return answer.kind === 'keepAliveDone' && answer.ttlSeconds > 0 ? answer.ttlSeconds : null;
-  }
-
   async remaining(leader: bigint, lease: bigint): Promise<number | null> {
     const question = encode(RemainingTtlQuestion, { lease });
     const { found, remaining } = decode(RemainingTtlAnswer, await this.question(leader, remainingName, question));

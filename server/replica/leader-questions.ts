@@ -17,7 +17,7 @@ export interface LeaderQuestionsOptions {
   readonly raft: Raft;
   readonly clock: Clock;
   readonly leases: LeaderLeases;
-  readonly forwarder: Pick<Forwarder, 'question' | 'renew' | 'remaining'>;
+  readonly forwarder: Pick<Forwarder, 'question' | 'remaining'>;
   readonly requestTimeoutMs: number;
   /** How long to wait before asking the next leader. */
   readonly retryMs: number;
@@ -42,7 +42,7 @@ export class LeaderQuestions {
   renew(lease: bigint): Promise<number | null> {
     return this.#ask(
       () => this.renewFor(lease),
-      (leader) => this.#batches.renew(leader, this.#options.raft.currentTerm, lease),
+      (leader) => this.#batches.renew(leader, lease),
     );
   }
 

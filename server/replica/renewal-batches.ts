@@ -1,5 +1,4 @@
-// Sends the renewals of one turn to the leader in one message, and answers such messages. A leader of 0.3.0
-// ignores them, so each renewal goes alone until the leader of this term has answered an empty one.
+// Sends the renewals of one turn to the leader in one message, and answers such messages.
 
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { MaybePromise } from '../../common/wire/api/call.ts';
@@ -10,12 +9,10 @@ import { renewalsName } from '../peer/peer-message.ts';
 import { knownError } from './forwarded-results.ts';
 
 const leasesPerMessage = 1_000;
-const probeEveryMs = 60_000;
 
 /** See forwarder.ts. */
 interface Asker {
   question(member: bigint, name: string, body: Buffer): Promise<Buffer>;
-  renew(leader: bigint, lease: bigint): Promise<number | null>;
 }
 
 interface Batch {
@@ -27,7 +24,6 @@ interface Batch {
 export class RenewalBatches {
   readonly #forwarder: Asker;
   readonly #clock: Clock;
-  #probe = { term: 0, atMs: 0, isAnswered: false };
   #filling: Batch | undefined;
 
   constructor(forwarder: Asker, clock: Clock) {
@@ -36,8 +32,7 @@ export class RenewalBatches {
   }
 
   /** See `Replica.renewLease`. */
-  renew(leader: bigint, term: number, lease: bigint): Promise<number | null> {
-    if (!this.#takesBatches(leader, term)) return this.#forwarder.renew(leader, lease);
+  renew(leader: bigint, lease: bigint): Promise<number | null> {
     if (this.#filling?.leader !== leader || this.#filling.leases.length === leasesPerMessage)
       this.#filling = this.#begin(leader);
     const place = this.#filling.leases.push(lease) - 1;
@@ -46,19 +41,6 @@ export class RenewalBatches {
       if (error !== '') throw knownError(error);
       return ttlSeconds > 0 ? ttlSeconds : null;
     });
-  }
-
-  #takesBatches(leader: bigint, term: number): boolean {
-    const known = this.#probe;
-    if (known.term === term && (known.isAnswered || this.#clock.monotonicMs() < known.atMs + probeEveryMs))
-      return known.isAnswered;
-    const probe = { term, atMs: this.#clock.monotonicMs(), isAnswered: false };
-    this.#probe = probe;
-    this.#ask(leader, []).then(
-      () => (probe.isAnswered = true),
-      () => {}, // the renewals themselves report an outage
-    );
-    return false;
   }
 
   #begin(leader: bigint): Batch {

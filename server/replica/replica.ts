@@ -79,7 +79,6 @@ export class Replica {
       isAnswered: (entry) => this.#proposer.isAwaited(entry),
       onLong: () => this.#sendCommitBeforeLongEntry(),
       onInterrupted: options.onApplied,
-      onLongOver: (tookMs) => this.#ticks.longEntryOver(tookMs),
       onApplied: (entry, results) => this.#finishEntry(entry, results),
       onResumed: () => this.#pump(),
     });

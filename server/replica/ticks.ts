@@ -1,24 +1,14 @@
-// Decides what a tick means for the core. The silence of other members does not count while they may
-// be applying a long entry, and a leader whose disk has stalled steps down. The driver (replica.ts)
+// Decides what a tick means for the core. The silence of other members does not count while this one
+// is applying a long entry, and a leader whose disk has stalled steps down. The driver (replica.ts)
 // has the timer, and carries out what follows from a tick.
 
 import type { ReplicaOptions } from './replica-options.ts';
 
-const patienceMsMax = 10_000;
-
 export class Ticks {
   readonly #options: ReplicaOptions;
-  /** Members of 0.3.0 are silent while they apply a long entry, and that does not count. */
-  #patientTicks = 0;
 
   constructor(options: ReplicaOptions) {
     this.#options = options;
-  }
-
-  /** Excuses the others for twice the time that a long entry took here. */
-  longEntryOver(tookMs: number): void {
-    const { tickMs } = this.#options;
-    this.#patientTicks = Math.min(patienceMsMax, this.#patientTicks * tickMs + 2 * tookMs) / tickMs;
   }
 
   /**
@@ -35,7 +25,6 @@ export class Ticks {
       });
       raft.stepDown();
     }
-    raft.tick(this.#patientTicks >= 1 || isMidEntry, graceMs / tickMs);
-    this.#patientTicks = Math.max(0, this.#patientTicks - 1);
+    raft.tick(isMidEntry, graceMs / tickMs);
   }
 }

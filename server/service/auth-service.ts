@@ -53,10 +53,6 @@ export interface AuthParts {
   /** Like Replica's: completes once a read of the applied state is linearizable. */
   readonly linearize: () => MaybePromise<void>;
   readonly propose: (command: Command) => Promise<object>;
-  /** Rejects while a member's version does not know authentication. */
-  readonly membersKnowAuth: () => Promise<void>;
-  /** Resolves when no such version opens the data directory of this member any more. */
-  readonly recordEnabled: () => Promise<void> | undefined;
   readonly turns: ReadTurns;
   readonly clients: Pick<Clients, 'nameOf'>;
 }
@@ -100,12 +96,7 @@ export function authCalls(parts: AuthParts): Pick<Service, AuthCalls> {
       () => everyone,
       (header) => AuthStatusResponse.create({ header, enabled: store.enabled, authRevision: store.revision }),
     ),
-    authEnable: async (request, call) => {
-      await parts.membersKnowAuth();
-      const response = await enable(request, call);
-      await parts.recordEnabled();
-      return response;
-    },
+    authEnable: enable,
     authDisable: change(AuthCommandKind.DISABLE, AuthDisableRequest),
     authenticate: (request, call) => authenticate(parts, request, call),
     userAdd: async (request, call) => {
@@ -147,7 +138,6 @@ export function authCalls(parts: AuthParts): Pick<Service, AuthCalls> {
 /** Only for callers that may set passwords: hashing is expensive. */
 async function hashed(parts: AuthParts, password: string, call: Call): Promise<string> {
   await parts.callers.admit(call, root);
-  await parts.membersKnowAuth();
   return Buffer.from(await parts.passwords.hash(password, passwordTurn(call, parts.clients.nameOf(call), ''))).toString(
     'base64',
   );

@@ -1,6 +1,7 @@
 // Checks KV requests before anything is queued. These are pure functions of the request and throw
 // etcd's errors (etcd api/v3rpc/key.go). Apply checks what depends on the state.
 
+import { releaseRefusal } from '../../common/version.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import {
   type DeleteRangeRequest,
@@ -13,6 +14,7 @@ import {
 } from '../../common/wire/api/generated/messages.ts';
 import { isFiltered } from '../../common/wire/api/range-filters.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
+import { agentHolder, leaseRecords } from '../../registry/records/leases/lease-record.ts';
 import { CoveredKeys } from '../mvcc/covered-keys.ts';
 import { type KeyRange, keyRange, keyString } from '../mvcc/key-range.ts';
 
@@ -48,6 +50,17 @@ export function checkPut(request: PutRequest): void {
   if (request.key.length === 0) throw apiError('emptyKey');
   if (request.ignoreValue && request.value.length > 0) throw apiError('valueProvided');
   if (request.ignoreLease && request.lease !== 0n) throw apiError('leaseProvided');
+  if (request.lease !== 0n) refuseOldAgent(request);
+}
+
+const leasePrefix = Buffer.from(leaseRecords.prefix);
+
+/** The record of its lease is where an agent names its release. */
+function refuseOldAgent({ key, value }: PutRequest): void {
+  const isRecord = leasePrefix.compare(key, 0, Math.min(key.length, leasePrefix.length)) === 0;
+  const record = isRecord ? leaseRecords.parse(value) : undefined;
+  const refusal = record?.holder === agentHolder ? releaseRefusal(record.release) : undefined;
+  if (refusal !== undefined) throw new ApiError(Status.FAILED_PRECONDITION, `rollcall: ${refusal}`);
 }
 
 export function checkDeleteRange(request: DeleteRangeRequest): void {

@@ -54,7 +54,6 @@ export interface ReadSnapshot {
   leases: number;
   users: number;
   roles: number;
-  hasAuthentication: boolean;
   readonly warnings: string[];
 }
 
@@ -78,7 +77,6 @@ class SnapshotRows {
     leases: 0,
     users: 0,
     roles: 0,
-    hasAuthentication: false,
     warnings: [],
   };
   #changes: RowChange[] = [];
@@ -228,7 +226,6 @@ class SnapshotRows {
       revision: revision?.length === 8 ? revision.readBigUInt64BE(0) : 1n,
     };
     if (state.revision > Number.MAX_SAFE_INTEGER / 2) throw this.#wrong(`users have the revision ${state.revision}`);
-    this.#result.hasAuthentication = state.enabled;
     if (state.enabled) state.revision += BigInt(authRevisionStep);
     this.#put(encodeAuthStateKey(), encodeAuthState(state));
   }

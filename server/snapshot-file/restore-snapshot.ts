@@ -50,7 +50,7 @@ export async function restoreSnapshot(
   if (!request.skipHashCheck) await orStartError(checkHash(file));
   const place = await makeDataDirectory(dataDir, request.walDir);
   try {
-    const { hasAuthentication: _, ...read } = await fill(place, cluster, file, request.bumpRevision ?? 0);
+    const read = await fill(place, cluster, file, request.bumpRevision ?? 0);
     await writeLog(place, cluster, request.bumpRevision === undefined ? environment.clock.wallMs() : undefined);
     if (!hasHash(file.size)) read.warnings.push(withoutHashWarning);
     const { memberId, clusterId } = cluster.identity;
@@ -103,7 +103,6 @@ async function fill(
       write: (changes) => store.write(changes),
       bumpRevision,
     });
-    await place.directory.recordAuthentication(read.hasAuthentication);
     await store.flush();
   } catch (error) {
     throw error instanceof BoltDamaged ? new StartError(error.message, { cause: error }) : error;

@@ -12,10 +12,6 @@
 // once it is complete and synced, so a crash at any point leaves either the old store or the new
 // one. RocksDB's LOCK file in the store keeps a second process out; it must be held before the log
 // is touched.
-//
-// Builds of 0.1 know no formats, and the first of them would serve every client of a cluster with
-// authentication. They refuse a `current` with anything after the number, and quote it, so it has a
-// remark for as long as authentication is on.
 
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
@@ -45,8 +41,6 @@ export class EtcdDataDirectory extends ForeignDataDirectory {
 export type OpenStore = (options: { path: string; createIfMissing: boolean }) => Promise<KeyValueStore>;
 
 const pointerFile = 'current';
-/** With the number, it fits the 40 characters that 0.1 quotes. */
-const authenticationRemark = ' authentication on: needs 0.2.0';
 const firstGeneration = 1;
 /** How often the pointer may move while the store it names is being opened. */
 const switchesMax = 3;
@@ -57,9 +51,6 @@ export class DataDirectory {
   readonly #statePath: string;
   /** The number of the store in use. */
   generation: number;
-  /** Whether `current` has the remark, once the writes in progress are done. */
-  #hasRemark = false;
-  #writingPointer: Promise<void> = Promise.resolve();
 
   private constructor(root: string, generation: number) {
     this.root = root;
@@ -79,7 +70,7 @@ export class DataDirectory {
     const directory = new DataDirectory(root, firstGeneration);
     await ensureDirectory(directory.walPath);
     await ensureDirectory(directory.#statePath);
-    directory.generation = (await directory.#readPointer()).generation;
+    directory.generation = await directory.#readPointer();
     return directory;
   }
 
@@ -99,14 +90,12 @@ export class DataDirectory {
    */
   async openStore(open: OpenStore): Promise<KeyValueStore> {
     for (let attempt = 0; attempt < switchesMax; attempt++) {
-      const { generation } = await this.#readPointer();
+      const generation = await this.#readPointer();
       const isFirst = generation === firstGeneration;
       const store = await open({ path: this.#pathOf(generation), createIfMissing: isFirst });
       try {
-        const pointer = await this.#readPointer();
-        if (pointer.generation === generation) {
+        if ((await this.#readPointer()) === generation) {
           this.generation = generation;
-          this.#hasRemark = pointer.hasRemark;
           const member = path.dirname(this.#statePath);
           if ((await readDataFormat(member)) < dataFormat) await writeDataFormat(member);
           return store;
@@ -147,26 +136,8 @@ export class DataDirectory {
    * removed once it is closed.
    */
   async switchTo(generation: number): Promise<void> {
-    await this.#writePointer(generation);
-  }
-
-  /** Keeps builds of 0.1 out while authentication is on. Resolves when that is durable. */
-  recordAuthentication(isOn: boolean): Promise<void> {
-    if (isOn === this.#hasRemark) return this.#writingPointer;
-    this.#hasRemark = isOn;
-    return this.#writePointer();
-  }
-
-  /** One write after the other. Without `next`, the store stays the same. */
-  #writePointer(next?: number): Promise<void> {
-    const write = async (): Promise<void> => {
-      const generation = next ?? this.generation;
-      const remark = this.#hasRemark ? authenticationRemark : '';
-      await replaceFile(path.join(this.#statePath, pointerFile), `${format(generation)}${remark}\n`);
-      this.generation = generation;
-    };
-    this.#writingPointer = this.#writingPointer.then(write, write);
-    return this.#writingPointer;
+    await replaceFile(path.join(this.#statePath, pointerFile), `${format(generation)}\n`);
+    this.generation = generation;
   }
 
   /** Removes stores that are not in use (they must be closed) and spool files left by a crash. */
@@ -178,19 +149,20 @@ export class DataDirectory {
     }
   }
 
-  async #readPointer(): Promise<{ readonly generation: number; readonly hasRemark: boolean }> {
+  async #readPointer(): Promise<number> {
     const file = path.join(this.#statePath, pointerFile);
     let text: string;
     try {
       text = await fs.readFile(file, 'utf8');
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return { generation: firstGeneration, hasRemark: false };
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return firstGeneration;
       throw error;
     }
-    const match = /^(\d{8})(.*)\n$/.exec(text);
-    if (match === null || (match[2] !== '' && match[2] !== authenticationRemark))
+    // Releases up to 0.7.0 have written the remark.
+    const match = /^(\d{8})(?: authentication on: needs 0\.2\.0)?\n$/.exec(text);
+    if (match === null)
       throw new ForeignDataDirectory(`${file} does not name a state store: ${JSON.stringify(text.slice(0, 40))}`);
-    return { generation: Number(match[1]), hasRemark: match[2] !== '' };
+    return Number(match[1]);
   }
 
   #pathOf(generation: number): string {

@@ -1,7 +1,6 @@
 // Entries of the journal in words.
 
 import {
-  causeIn,
   isLost,
   isUnreadable,
   type JournalEntry,
@@ -10,7 +9,6 @@ import {
   stateWord,
   subjectText,
 } from '../../../registry/records/journal/journal-entry.ts';
-import { manualWords } from '../../../registry/records/names/wording.ts';
 import type { Mark } from './mark-shapes.ts';
 import { exactText } from './time-text.ts';
 
@@ -32,7 +30,7 @@ export function entryState(entry: JournalEntry): Mark {
 /** `http: 503`, or for an entry that stands for several: `http: 503; 12 changes since 16:46:10` */
 export function entryCause(entry: JournalEntry, nowMs: number): string {
   const span = spanText(entry, (ms) => exactText(ms, nowMs));
-  return [causeIn(manualWords, entry), span].filter((text) => text !== '').join('; ');
+  return [entry.cause, span].filter((text) => text !== '').join('; ');
 }
 
 /** `critical`, `deregistered` */
@@ -58,7 +56,7 @@ export function entrySubject({ kind, service, name }: JournalEntry): string {
 /** All words must occur somewhere in the entry, or be the beginning of its time: `19:22`. */
 export function matchesEntry(entry: JournalEntry, words: string): boolean {
   const { event, service, name, node, actor, after } = entry;
-  const cause = causeIn(manualWords, entry);
+  const cause = entry.cause;
   const text = [event, service, name, node, cause, actor, after?.status ?? ''].join(' ').toLowerCase();
   return words
     .toLowerCase()

@@ -7,7 +7,6 @@
 // ok, `checks` is broken since 14:05 with the evidence "http: 500", and `answered` is broken too.
 
 import { formatDuration } from '../../../common/runtime/units.ts';
-import { reasonIn, scriptWords, type Wording } from '../names/wording.ts';
 import { agentCheck } from './consul-details.ts';
 import { type Hold, type Instance, type InstanceCheck, isServing } from './instance.ts';
 import { checkAdvice, maintenanceAdvice } from './verdict-advice.ts';
@@ -16,7 +15,7 @@ import { checkAdvice, maintenanceAdvice } from './verdict-advice.ts';
 export const linkNames = ['registered', 'lease', 'checks', 'maintenance', 'held', 'answered'] as const;
 export type LinkName = (typeof linkNames)[number];
 
-export const linkText = (link: LinkName, words: Wording): string => (link === 'answered' ? words(link) : link);
+export const linkText = (link: LinkName): string => (link === 'answered' ? 'available' : link);
 
 export interface ChainLink {
   readonly link: LinkName;
@@ -47,8 +46,6 @@ export interface Circumstances {
   readonly isUnchecked?: boolean;
   /** The tag whose share of 0 hides it from the plain name of its service. */
   readonly hiddenBy?: string | undefined;
-  /** For the evidence. Default: those that are stored. */
-  readonly words?: Wording | undefined;
 }
 
 interface Finding {
@@ -61,13 +58,13 @@ interface Finding {
 
 export function verdictOf(instance: Instance, circumstances: Circumstances = {}): Verdict {
   const serving = isServing(instance);
-  const { hiddenBy, words = scriptWords } = circumstances;
+  const { hiddenBy } = circumstances;
   const findings: Record<Exclude<LinkName, 'answered'>, Finding> = {
     registered: { isBad: false, evidence: registeredEvidence(instance) },
     lease: leaseFinding(instance, circumstances),
-    checks: circumstances.isUnchecked === true ? unchecked : checksFinding(instance, words),
+    checks: circumstances.isUnchecked === true ? unchecked : checksFinding(instance),
     maintenance: maintenanceFinding(instance),
-    held: holdFinding(instance.hold, words),
+    held: holdFinding(instance.hold),
   };
   const excused = serving ? 'warning' : 'broken';
   // A hold explains why an instance is answered, and beside a maintenance or a drain, a warning is not the cause.
@@ -87,7 +84,7 @@ export function verdictOf(instance: Instance, circumstances: Circumstances = {})
     link: 'answered',
     state: serving ? 'ok' : 'broken',
     sinceMs: instance.since,
-    evidence: serving ? words('in the answers') : `${words('not in the answers')}: its status is ${instance.status}`,
+    evidence: serving ? 'clients get it' : `clients do not get it: its status is ${instance.status}`,
     advice: '',
   };
   const isHidden = serving && hiddenBy !== undefined;
@@ -129,7 +126,7 @@ function leaseFinding({ hold }: Instance, { leaseId }: Circumstances): Finding {
 
 const unchecked: Finding = { isBad: true, evidence: 'no result yet', advice: 'wait for the first result' };
 
-function checksFinding({ id: instanceId, status, checks, since, hold }: Instance, words: Wording): Finding {
+function checksFinding({ id: instanceId, status, checks, since, hold }: Instance): Finding {
   const failing = checks.filter((check) => check.status !== 'passing' && !isMaintenance(check));
   const [worst] = [...failing].sort((a, b) => severity(b) - severity(a));
   if (worst !== undefined) {
@@ -148,7 +145,7 @@ function checksFinding({ id: instanceId, status, checks, since, hold }: Instance
     const evidence = counted === 0 ? 'has no checks' : counted === 1 ? 'its check passes' : `${counted} checks pass`;
     // Nobody carries them out while its agent is silent.
     const isOld = hold !== undefined && counted > 0;
-    return { isBad: false, evidence: isOld ? `${evidence}, as of when ${words('its agent went silent')}` : evidence };
+    return { isBad: false, evidence: isOld ? `${evidence}, as of when its agent became unreachable` : evidence };
   }
   const evidence = `was registered as ${status}, without a failing check`;
   return { isBad: true, sinceMs: since, evidence, advice: 'correct its status where it is registered' };
@@ -202,13 +199,13 @@ export function whyStaysOut({ drainedNode, isNodeDrained, isTwinInMaintenance, n
   );
 }
 
-function holdFinding(hold: Hold | undefined, words: Wording): Finding {
+function holdFinding(hold: Hold | undefined): Finding {
   if (hold === undefined) return { isBad: false, evidence: 'not held' };
   const longest = formatDuration(Math.round((hold.untilMs - hold.sinceMs) / 1000) * 1000);
   return {
     isBad: true,
     sinceMs: hold.sinceMs,
-    evidence: `held for ${longest} at most: ${reasonIn(words, hold.reason)}`,
+    evidence: `held for ${longest} at most: ${hold.reason}`,
   };
 }
 

@@ -140,7 +140,7 @@ export const guardReportRecords = declareRecord({
   lifetime: withHost,
   schema: v.object({
     guard: v.fallback(v.picklist(guardStates), 'none'),
-    /** Its guard knows `testSegmentBytes`, unlike that of 0.5.0. */
+    /** Only commands of 0.7.0 read it. */
     knowsTests: field.flag,
     /** The advertised address, and the other IPv4 addresses of its interface. */
     addresses: texts,

@@ -89,11 +89,6 @@ export function parseAllowedNetwork(text: string): Parsed<string> {
     : { problem: `${text} is not the start of a network; did you mean ${network.text}?` };
 }
 
-/** Whether this release of Rollcall is older than intentions. */
-export function precedesIntentions(release: string | undefined): boolean {
-  return /^0\.[0-4]\./.test(release ?? '');
-}
-
 /** The instance as readers see it. */
 export function underIntention(instance: Instance, intention: Intention | undefined): Instance {
   if (intention?.mode !== 'enforce' || instance.isGuarded) return instance;

@@ -15,7 +15,6 @@ import {
   isServing,
 } from '../instances/instance.ts';
 import { isInMaintenance } from '../instances/verdict.ts';
-import { reasonIn, type Wording } from '../names/wording.ts';
 
 /**
  * `status`: a check or an operator changed the status. `deregistered`: removed on purpose.
@@ -277,9 +276,4 @@ function textOf(value: unknown): string {
 
 function truncated(text: string, charsMax: number): string {
   return text.length <= charsMax ? text : `${text.slice(0, charsMax - 1)}…`;
-}
-
-/** The cause of an entry. That of other events may be the output of a check. */
-export function causeIn(words: Wording, { cause, event }: Pick<JournalEntry, 'cause' | 'event'>): string {
-  return event === 'held' || event === 'expired' ? reasonIn(words, cause) : cause;
 }

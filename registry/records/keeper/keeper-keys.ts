@@ -101,11 +101,6 @@ export function isCatchingUp(value: Buffer): boolean {
   return value.includes('"isCatchingUp":true');
 }
 
-/** Whether the keeper with this value in its key writes labels and address hints. Those of 0.2 do not. */
-export function keepsIndexes(value: Buffer): boolean {
-  return value.includes('"keepsIndexes":true');
-}
-
 /** Exists once a keeper has written this index completely. Only the keeper's key follows these. */
 export function indexedKey(index: 'addresses' | 'labels', prefix: string = defaultPrefix): string {
   return indexRecords.under(prefix).key(index);

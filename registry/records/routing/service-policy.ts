@@ -8,7 +8,6 @@ import { isWholeIn } from '../../../common/runtime/parsed-values.ts';
 import { declareRecord } from '../declaration.ts';
 import { hasOnlyNodeWarnings, type Instance } from '../instances/instance.ts';
 import { untilDeleted } from '../lifetimes.ts';
-import { scriptWords, type Wording } from '../names/wording.ts';
 import { settingsBytesMax } from './routing-keys.ts';
 
 /** Instances with a warning are left out, returned if no other passes anywhere, or always returned. */
@@ -70,13 +69,13 @@ export type ServicePolicy = RecordOf<typeof policyRecords>;
 export const policyDefaults: ServicePolicy = policyRecords.parse('{}')!;
 
 /** `own zone, then this datacenter, then dc2; enough is 2 passing` */
-export function policyText(policy: ServicePolicy, words: Wording = scriptWords): string {
+export function policyText(policy: ServicePolicy): string {
   const { failover, minInstances, preferZone } = policy;
   const places = [...(preferZone ? ['own zone'] : []), 'this datacenter', ...failover];
   const where =
     places.length === 1
       ? 'all of this datacenter'
-      : `${places.join(', then ')}; ${words('enough is N passing').replace('N', String(minInstances))}`;
+      : `${places.join(', then ')}; clients use the first of these that has ${minInstances} or more passing instances`;
   const { nodeWarning, warning } = chosenWarningRules(policy);
   return where + (warning ? warningTexts[warning] : '') + (nodeWarning ? nodeWarningTexts[nodeWarning] : '');
 }

@@ -66,9 +66,4 @@
   ansible.builtin.command: rollcall resolver setup
   register: rollcall_setup
   changed_when: rollcall_setup.stdout is match('wrote ')
-  failed_when: rollcall_setup.rc != 0 and 'unknown command' not in rollcall_setup.stderr
   when: rollcall_resolved | bool and not ansible_check_mode
-
-- name: Forward it with a package of 0.5.0 or older, which lacks that command
-  ansible.builtin.import_tasks: resolved.yml
-  when: rollcall_setup.rc | default(0) != 0
