@@ -15,7 +15,7 @@ const serversHostWhitelist = 'ROLLCALL_HOST_WHITELIST';
 export function loadRoleSettings(
   name: ServingName,
   module: RoleModule,
-  sources: Pick<OptionSources, 'argv' | 'env' | 'invisible'>,
+  sources: Pick<OptionSources, 'argv' | 'env'>,
 ): LoadedOptions<OptionTable> {
   const loaded = loadOptions(roleTable(module), {
     ...sources,

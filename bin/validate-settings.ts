@@ -21,16 +21,14 @@ export async function settingsFindings(
 ): Promise<readonly FileFinding[]> {
   const findings: FileFinding[] = [];
   const env = new Map<string, string>();
-  const invisible = new Map<string, string>();
   /** By variable, and by flag. */
   const places = new Map<string, Place>();
   for (const file of envFiles) {
     try {
-      const { variables, lines, warnings, invisible: notes } = readEnvironmentFile(readUserText(file));
+      const { variables, lines, warnings } = readEnvironmentFile(readUserText(file));
       for (const [name, line] of lines) {
         env.set(name, variables[name]!);
         places.set(name, { file, line });
-        if (notes.has(name)) invisible.set(name, notes.get(name)!);
       }
       for (const { line, message } of warnings) {
         findings.push({ file, line, severity: 'warning', field: '', message });
@@ -51,7 +49,6 @@ export async function settingsFindings(
     const { values, origins, texts, warnings } = loadRoleSettings(role, module, {
       argv,
       env: Object.fromEntries(env),
-      invisible,
     });
     given.push(...texts);
     for (const [name, origin] of origins) {

@@ -56,9 +56,9 @@ export function profileText(settings: readonly (readonly [string, string])[]): s
 
 /** Throws a UsageError. */
 export function parseProfile(text: string): Profile {
-  const { variables: env, invisible } = readEnvironmentFile(text);
+  const { variables: env } = readEnvironmentFile(text);
   const table = Object.fromEntries(profileFlags.map((name) => [name, globalOptions[name]]));
-  const { origins, values } = loadOptions(table, { argv: [], env, invisible, prefixes: ['ROLLCALL_'] });
+  const { origins, values } = loadOptions(table, { argv: [], env, prefixes: ['ROLLCALL_'] });
   if (!origins.has('endpoints')) throw new UsageError('ROLLCALL_ENDPOINTS is missing');
   return new Map(profileFlags.filter((name) => origins.has(name)).map((name) => [name, values[propertyName(name)]]));
 }

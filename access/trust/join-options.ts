@@ -3,8 +3,7 @@
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
 import { rowsIn } from '../../common/config/option-rows.ts';
 import { hiddenPath } from '../../common/files/secret-path.ts';
-import { readUserBytes } from '../../common/files/user-file.ts';
-import { decodeText } from '../../common/files/user-text.ts';
+import { decodeText, readUserBytes } from '../../common/files/user-file.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { StartError, UsageError } from '../../common/runtime/role.ts';
 import { type JoinToken, parseToken } from './join-token.ts';
@@ -47,7 +46,7 @@ export function readJoinToken(values: JoinValues, { hasJoined }: { hasJoined: bo
 
 /** As many lines from the start of the file as its token needs; all of them if there is none. */
 export function readTokenText(path: string): string {
-  const lines = decodeText(readUserBytes(path), { hasComments: false }).split('\n', tokenLinesMax);
+  const lines = decodeText(readUserBytes(path)).split('\n', tokenLinesMax);
   const starts = lines.map((_, index) => lines.slice(0, index + 1).join('\n'));
   return starts.find((text) => !('problem' in parseToken(text))) ?? starts.at(-1)!;
 }

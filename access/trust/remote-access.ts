@@ -44,10 +44,10 @@ export function remoteAccess(record: DatacenterRecord, { directory, readFile }: 
   const path = accessPath(directory, record.name);
   const { values, credentials } = inFile(path, () => {
     const text = directory === '' ? '' : readIfPresent(path, readFile);
-    const { variables: env, warnings, invisible } = readEnvironmentFile(text);
+    const { variables: env, warnings } = readEnvironmentFile(text);
     const wrong = warnings.find(({ isOfSystemd }) => !isOfSystemd);
     if (wrong !== undefined) throw new Error(`line ${wrong.line}: ${wrong.message}`);
-    const { values, origins } = loadOptions(fileOptions, { argv: [], env, invisible, prefixes: ['ROLLCALL_'] });
+    const { values, origins } = loadOptions(fileOptions, { argv: [], env, prefixes: ['ROLLCALL_'] });
     const credentials = readCredentials(values);
     const named = origins.has('endpoints') ? parseEndpoints(values.endpoints).map(({ url }) => url) : [];
     const isVouchedFor = (url: string): boolean =>

@@ -2,7 +2,7 @@
 // checks that we do not have are refused by name, because a check that never runs would be noticed
 // too late.
 
-import { yamlBoolean } from '../../common/files/yaml-tags.ts';
+import { yamlBoolean } from '../../common/files/document-tree.ts';
 import { isMapping } from '../../common/runtime/parsed-values.ts';
 import { parseDuration } from '../../common/runtime/units.ts';
 import { checkStatuses, nameCharsMax, notesCharsMax } from '../../registry/records/instances/instance.ts';

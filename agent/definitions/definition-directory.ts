@@ -7,8 +7,7 @@ import { type FSWatcher, watch } from 'node:fs';
 import { readdir, readlink, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { FileProblem } from '../../common/files/file-problem.ts';
-import { readUserBytesLater } from '../../common/files/user-file.ts';
-import { decodeText } from '../../common/files/user-text.ts';
+import { decodeSettings, readUserBytesLater } from '../../common/files/user-file.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
@@ -241,7 +240,7 @@ export async function readDefinitionFile(
     if (stats.size > definitionFileBytesMax) return { error: `is larger than ${definitionFileBytesMax} bytes` };
     if (stats.size > bytesLeft) return { error: `is too much: all files have more than ${directoryBytesMax} bytes` };
     bytes = await readUserBytesLater(path, definitionFileBytesMax);
-    return { text: decodeText(bytes) };
+    return { text: decodeSettings(bytes) };
   } catch (error) {
     if (error instanceof FileProblem) {
       const mentions = mentionedServices(bytes?.toString() ?? '');

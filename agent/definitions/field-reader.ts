@@ -3,7 +3,7 @@
 
 import { nearestName } from '../../common/config/nearest.ts';
 import { excerpt } from '../../common/config/rejected-values.ts';
-import { yamlBoolean } from '../../common/files/yaml-tags.ts';
+import { yamlBoolean } from '../../common/files/document-tree.ts';
 import { isMapping } from '../../common/runtime/parsed-values.ts';
 import { formatDuration, parseDuration } from '../../common/runtime/units.ts';
 

@@ -5,9 +5,7 @@
 
 import { type Document, lineOf, plainValue } from '../../common/files/document-tree.ts';
 import { FileProblem } from '../../common/files/file-problem.ts';
-import { invisibleNotes, nearestNote, withNote } from '../../common/files/invisible-characters.ts';
 import { readJson } from '../../common/files/json-document.ts';
-import { withPlainLines } from '../../common/files/user-text.ts';
 import { readYaml } from '../../common/files/yaml-documents.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
 import { requireBeside } from '../../common/runtime/module-beside.ts';
@@ -55,22 +53,6 @@ export function parseDefinitions(
   defaults: DefinitionDefaults,
   wasAccepted = false,
 ): ParsedDefinitions {
-  const plain = withPlainLines(text);
-  const parsed = parseText(name, plain, defaults, wasAccepted);
-  return parsed.problems.length === 0 ? parsed : { ...parsed, problems: withInvisible(parsed.problems, plain) };
-}
-
-/** A problem names the invisible characters of its line. If none has any, the first names others. */
-function withInvisible(problems: readonly Problem[], text: string): readonly Problem[] {
-  const notes = invisibleNotes(text);
-  const isExplained = problems.some(({ line = 0 }) => notes.has(line));
-  return problems.map((problem, index) => {
-    const note = isExplained || index > 0 ? notes.get(problem.line ?? 0) : nearestNote(notes, problem.line);
-    return { ...problem, message: withNote(problem.message, note) };
-  });
-}
-
-function parseText(name: string, text: string, defaults: DefinitionDefaults, wasAccepted: boolean): ParsedDefinitions {
   try {
     return readDocuments(name, documentsOf(name, text), defaults, wasAccepted);
   } catch (error) {

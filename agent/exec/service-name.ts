@@ -1,8 +1,8 @@
 // Adapter: finds the name of the service that a command starts: that of its package.json, or else
 // of its directory.
 
-import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { decodeText, readUserBytes } from '../../common/files/user-file.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
 import { dnsLabel, serviceOctetsMax } from '../../registry/records/names/dns-label.ts';
 
@@ -21,7 +21,7 @@ export function findServiceName(directory: string): FoundName | undefined {
 }
 
 function packageName(path: string): string {
-  const name: unknown = attempt(() => JSON.parse(readFileSync(path, 'utf8')).name);
+  const name: unknown = attempt(() => JSON.parse(decodeText(readUserBytes(path))).name);
   // `@shop/web` -> `web`
   return typeof name === 'string' ? (name.split('/').at(-1) ?? '') : '';
 }

@@ -1,7 +1,7 @@
 // `export`: prints the stored settings as a file for `apply`, sorted, so that two exports differ only where the settings do.
 
+import { yamlBoolean } from '../../common/files/document-tree.ts';
 import { findingText } from '../../common/files/file-finding.ts';
-import { yamlBoolean } from '../../common/files/yaml-tags.ts';
 import { everyService, policyName } from '../../registry/records/routing/routing-keys.ts';
 import { failure, ifAllowed } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';

@@ -6,17 +6,15 @@ import type { Readable } from 'node:stream';
 import type { Budget, Document } from '../../common/files/document-tree.ts';
 import { type FileFinding, findingOf } from '../../common/files/file-finding.ts';
 import { FileProblem } from '../../common/files/file-problem.ts';
-import { invisibleNotes, nearestNote, withNote } from '../../common/files/invisible-characters.ts';
 import { readJson } from '../../common/files/json-document.ts';
-import { readUserBytes } from '../../common/files/user-file.ts';
-import { decodeText } from '../../common/files/user-text.ts';
+import { decodeSettings, readUserBytes } from '../../common/files/user-file.ts';
 import { readYaml } from '../../common/files/yaml-documents.ts';
 import { jsonIn } from '../../common/runtime/json-in.ts';
 import { formatSize } from '../../common/runtime/units.ts';
 import { settingsLimits } from './settings.ts';
 
 export type SettingsFile =
-  | { readonly file: string; readonly documents: readonly Document[]; readonly invisible: ReadonlyMap<number, string> }
+  | { readonly file: string; readonly documents: readonly Document[] }
   | { readonly file: string; readonly problem: FileFinding };
 
 const documentLimits = { keysPerMapping: settingsLimits.services, parts: settingsLimits.parts };
@@ -57,7 +55,7 @@ function filesAt(path: string, seen: Set<string>, empty: SettingsFile[], isNamed
   const isSettings = isNamed || /\.(?:ya?ml|json)$/i.test(path);
   const stats = statSync(path, { throwIfNoEntry: isSettings });
   if (stats === undefined || (!isNamed && stats.isDirectory() && readdirSync(path).length === 0))
-    empty.push({ file: path, documents: [], invisible: new Map() });
+    empty.push({ file: path, documents: [] });
   if (stats === undefined || !(stats.isDirectory() || isSettings)) return [];
   // A pipe has no real path.
   const identity = stats.isFIFO() ? path : realpathSync(path);
@@ -84,20 +82,17 @@ async function readInput(input: Readable): Promise<Buffer> {
 }
 
 export function parsedSettings(file: string, bytes: Buffer, budget = settingsBudget()): SettingsFile {
-  let invisible: ReadonlyMap<number, string> = new Map();
   try {
     budget.bytes -= bytes.length;
     if (budget.bytes < 0)
       throw new FileProblem(`the files have more than ${formatSize(settingsLimits.bytes)} together`);
-    const text = decodeText(bytes);
-    invisible = invisibleNotes(text);
+    const text = decodeSettings(bytes);
     const isJson = text.trim() !== '' && (/\.json$/i.test(file) || jsonIn(text) !== undefined);
-    return { file, invisible, documents: (isJson ? readJson : readYaml)(text, documentLimits, budget) };
+    return { file, documents: (isJson ? readJson : readYaml)(text, documentLimits, budget) };
   } catch (error) {
     const problem = findingOf(file, error);
-    const together =
-      isSpent(budget) && budget.bytes + bytes.length < settingsLimits.bytes && 'the files before it count too';
-    const message = withNote(problem.message, together || nearestNote(invisible, problem.line ?? 1));
+    const together = isSpent(budget) && budget.bytes + bytes.length < settingsLimits.bytes;
+    const message = together ? `${problem.message}; the files before it count too` : problem.message;
     return { file, problem: { ...problem, message } };
   }
 }

@@ -6,9 +6,8 @@ import { type Option, propertyName } from '../../common/config/option.ts';
 import { parseOptionValue } from '../../common/config/option-value.ts';
 import { excerpt } from '../../common/config/rejected-values.ts';
 import type { Document, Tree } from '../../common/files/document-tree.ts';
+import { yamlBoolean } from '../../common/files/document-tree.ts';
 import type { FileFinding } from '../../common/files/file-finding.ts';
-import { withNote } from '../../common/files/invisible-characters.ts';
-import { yamlBoolean } from '../../common/files/yaml-tags.ts';
 import { intentionModes, intentionRecords } from '../../registry/records/intentions/intention.ts';
 import { quoted } from '../../registry/records/names/dns-label.ts';
 import { everyService, policyName } from '../../registry/records/routing/routing-keys.ts';
@@ -114,10 +113,9 @@ export function readSettings(files: readonly SettingsFile[]): Settings {
       findings.push(source.problem);
       continue;
     }
-    const { documents, file, invisible } = source;
+    const { documents, file } = source;
     const before = findings.length;
-    const report = (place: FilePosition, text: string): void => {
-      const message = withNote(text, invisible.get(place.line ?? 0));
+    const report = (place: FilePosition, message: string): void => {
       if (findings.length < Math.min(before + findingsMax.file, findingsMax.all))
         findings.push({ ...place, severity: 'error', message });
     };

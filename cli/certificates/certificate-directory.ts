@@ -8,8 +8,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readUserBytesLater } from '../../common/files/user-file.ts';
-import { decodePem } from '../../common/files/user-text.ts';
+import { decodePem, readUserBytesLater } from '../../common/files/user-file.ts';
 import { makeDirectory, replaceFile, replaceFiles } from '../../common/runtime/disk/durable-files.ts';
 import { commonNameOf } from '../../common/tls/certificate-rules.ts';
 import { validityOf } from '../../common/tls/validity.ts';

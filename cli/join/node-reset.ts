@@ -1,11 +1,12 @@
 // Adapter for `node reset`: removes what makes this machine one particular host, so that it, and each
 // copy of its disk, joins as a new one. It needs no cluster, so a copy cannot harm its original with it.
 
-import { existsSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, realpathSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { forgetMachine, registrationsFile } from '../../access/clones/forget-machine.ts';
 import { machineFile } from '../../access/clones/saved-machine.ts';
 import { readEnvironmentFile } from '../../common/files/environment-file.ts';
+import { readUserText } from '../../common/files/user-file.ts';
 import { parseSelector } from '../../common/host/address-selector.ts';
 import { runTool } from '../../common/host/run-tool.ts';
 import { printableLine } from '../../common/printable-text.ts';
@@ -82,7 +83,7 @@ function isPersonal(name: string, value: string): boolean {
 function unitVariables(): Readonly<Record<string, string>> {
   if (process.getuid?.() !== 0) throw new Error('only root can reset the host of this machine');
   const paths = [hostSettingsPath, ...roles.map((role) => `/etc/rollcall/rollcall-${role}.env`)].filter(existsSync);
-  return Object.assign({}, ...paths.map((path) => readEnvironmentFile(readFileSync(path, 'utf8')).variables));
+  return Object.assign({}, ...paths.map((path) => readEnvironmentFile(readUserText(path)).variables));
 }
 
 /** Resolves with their data directories. */

@@ -1,9 +1,8 @@
 // The file of `consul kv export`: a JSON list of `{"key", "flags", "value"}`, with the value in base64. Pure.
 
 import { otherScope } from '../../common/consul/json-fields.ts';
-import { jsonProblem } from '../../common/files/json-document.ts';
-import { decodeText } from '../../common/files/user-text.ts';
-import { jsonIn } from '../../common/runtime/json-in.ts';
+import { parseUserJson } from '../../common/files/json-document.ts';
+import { decodeText } from '../../common/files/user-file.ts';
 import { isMapping } from '../../common/runtime/parsed-values.ts';
 import { formatSize } from '../../common/runtime/units.ts';
 import type { KvEntry } from '../../registry/records/kv/kv-entry.ts';
@@ -38,11 +37,8 @@ const warningsMax = 10;
 export function parseExport(bytes: Buffer, prefix: string): Import {
   if (bytes.length > importLimits.bytes)
     throw new Error(`more than ${formatSize(importLimits.bytes)}; import it in parts`);
-  // JSON.parse would round flags above 2^53. Within a string, the closing quote of this name would be escaped.
-  const text = decodeText(bytes, { hasComments: false });
-  const list = jsonIn(text.replace(/("flags"\s*:\s*)(\d+)(?![\d.e])/gi, '$1"$2"'));
-  const problem = list === undefined && text.trimStart().startsWith('[') ? jsonProblem(text) : undefined;
-  if (problem !== undefined) throw new Error(`line ${problem.line} ${problem.reason}`);
+  const text = decodeText(bytes);
+  const list = text.trimStart().startsWith('[') ? parseUserJson(text, withExactFlags) : undefined;
   if (!Array.isArray(list)) throw new Error('expected a JSON list, as "kv export" writes it; name a file as @FILE');
   if (list.length > importLimits.keys) throw new Error(`more than ${importLimits.keys} keys; import it in parts`);
   const entries = new Map<string, Exported>();
@@ -95,4 +91,9 @@ function entryIn(
   if (value === undefined) return `the value of ${fields.key} is not base64`;
   if (value.length > valueBytesMax) return `the value of ${fields.key} has more than ${formatSize(valueBytesMax)}`;
   return { key, flags, value };
+}
+
+/** A number would round flags above 2^53. */
+function withExactFlags(name: string, value: unknown, context?: { source?: string }): unknown {
+  return name.toLowerCase() === 'flags' && typeof value === 'number' ? context?.source : value;
 }

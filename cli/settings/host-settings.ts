@@ -83,12 +83,12 @@ export function withHostSettings<Values extends ClusterValues>(
     if (error instanceof FileProblem) throw new UsageError(error.in(hostSettingsPath));
     return { ...none, access: (error as NodeJS.ErrnoException).code === 'EACCES' ? 'denied' : 'none' };
   }
-  const { variables: env, warnings, invisible } = readEnvironmentFile(text);
+  const { variables: env, warnings } = readEnvironmentFile(text);
   const hasCluster = (env.ROLLCALL_ENDPOINTS ?? '') !== '' || (env.ROLLCALL_DISCOVERY_SRV ?? '') !== '';
   const memberPrefix = (env.ROLLCALL_LISTEN_CLIENT_URLS ?? '') === '' ? 'ETCD_' : prefix;
   const memberVariable = environmentName(memberPrefix, 'listen-client-urls');
   const member = prefer === 'cluster' && hasCluster ? undefined : ownMember(env[memberVariable]);
-  const { values, origins } = loadFile(member === undefined ? env : { ...env, ROLLCALL_ENDPOINTS: member }, invisible);
+  const { values, origins } = loadFile(member === undefined ? env : { ...env, ROLLCALL_ENDPOINTS: member });
   // A certificate and a key belong together.
   const hasPair = given.has('cert') || given.has('key');
   const names = [...origins.keys()].filter(
@@ -123,7 +123,7 @@ export function withMachineSettings(
   const machine = find(host.variables ?? {});
   if (machine === undefined) return host;
   if ('problem' in machine) return { ...host, problem: machine.problem };
-  const { endpoints, cacert, cert, key } = loadFile(readEnvironmentFile(machine.text).variables, new Map()).values;
+  const { endpoints, cacert, cert, key } = loadFile(readEnvironmentFile(machine.text).variables).values;
   const found = {
     endpoints,
     ...(given.has('cacert') ? {} : { cacert }),
@@ -143,9 +143,9 @@ function ownMember(listenUrls = ''): string | undefined {
   return urls.find((url) => /\/\/(127\.|localhost|\[::1\])/.test(url)) ?? urls[0];
 }
 
-function loadFile(env: NodeJS.Dict<string>, invisible: ReadonlyMap<string, string>) {
+function loadFile(env: NodeJS.Dict<string>) {
   try {
-    return loadOptions(read, { argv: [], env, invisible, prefixes: [prefix], foreign: () => true });
+    return loadOptions(read, { argv: [], env, prefixes: [prefix], foreign: () => true });
   } catch (error) {
     throw new UsageError(`${hostSettingsPath}: ${messageOf(error)}`, { cause: error });
   }

@@ -4,7 +4,6 @@ import { randomBytes } from 'node:crypto';
 import { appendFile, open, rename, stat, truncate, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { readUserBytesLater, readUserTextLater } from '../../common/files/user-file.ts';
-import { encodedLike } from '../../common/files/user-text.ts';
 import { makeDirectory, replaceFile } from '../../common/runtime/disk/durable-files.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 
@@ -68,6 +67,7 @@ export async function reserveSecretFiles(paths: readonly string[]): Promise<Rese
  */
 export async function appendToFile(path: string, text: string): Promise<void> {
   const present = await readUserBytesLater(path).catch(() => Buffer.alloc(0));
+  if (present.includes(0)) failed(new Error(`${path} is not in UTF-8, so nothing can be added to it`));
   const absent = (error: NodeJS.ErrnoException) => (error.code === 'ENOENT' ? { size: 0 } : failed(error));
   const { size } = await stat(path).catch(absent);
   // A full disk leaves half a line, and an agent refuses a file with that.
@@ -76,7 +76,7 @@ export async function appendToFile(path: string, text: string): Promise<void> {
       () => failed(error),
       () => failed(error),
     );
-  await appendFile(path, encodedLike(present, text), { mode: 0o644 }).catch(undo);
+  await appendFile(path, text, { mode: 0o644 }).catch(undo);
 }
 
 /** Resolves with whether there was such a file. */

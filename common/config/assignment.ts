@@ -13,8 +13,6 @@ export interface Assignment {
   readonly name: string;
   readonly text: string;
   readonly origin: Origin;
-  /** Where its line in a file has invisible characters. */
-  readonly invisible?: string | undefined;
 }
 
 /** How an error message names the setting: `--name`, `ETCD_NAME` or `etcd.yml:3: name`. */

@@ -4,11 +4,9 @@
 // are ignored; each of these gets a warning. A value of the wrong type is an error.
 
 import type { Document, MappingTree, Tree } from '../files/document-tree.ts';
+import { yamlBoolean } from '../files/document-tree.ts';
 import { FileProblem } from '../files/file-problem.ts';
-import { invisibleName, invisibleNotes, nearestNote, withNote } from '../files/invisible-characters.ts';
-import { withPlainLines } from '../files/user-text.ts';
 import { readYaml } from '../files/yaml-documents.ts';
-import { yamlBoolean } from '../files/yaml-tags.ts';
 import { UsageError } from '../runtime/role.ts';
 import type { Assignment } from './assignment.ts';
 import { nearestName } from './nearest.ts';
@@ -22,8 +20,6 @@ interface FileContext {
   readonly table: OptionTable;
   readonly keys: ReadonlyMap<string, string>;
   readonly sections: ReadonlySet<string>;
-  /** By line. */
-  readonly invisible: ReadonlyMap<number, string>;
   readonly assignments: Assignment[];
   readonly warnings: string[];
 }
@@ -35,30 +31,25 @@ export interface ConfigFile {
 }
 
 export function readConfigFile(table: OptionTable, path: string, text: string): ConfigFile {
-  const plain = withPlainLines(text);
-  const invisible = invisibleNotes(plain);
-  const [first, second] = documentsOf(path, plain, invisible);
+  const [first, second] = documentsOf(path, text);
   if (first === undefined) return { assignments: [], warnings: [] };
-  if (!('fields' in first.tree))
-    throw new UsageError(withNote(`${path}:1: expected settings as "name: value" lines`, nearestNote(invisible)));
+  if (!('fields' in first.tree)) throw new UsageError(`${path}:1: expected settings as "name: value" lines`);
   const warnings = first.repeated.map(
     ({ key, line }) => `${path}:${line}: ${key.slice(0, shownKeyLengthMax)}: set twice; the earlier value is ignored`,
   );
   if (second !== undefined) warnings.unshift(`${path}:${second.tree.line}: only the first document is read`);
-  const context: FileContext = { path, table, ...knownKeys(table), invisible, assignments: [], warnings };
+  const context: FileContext = { path, table, ...knownKeys(table), assignments: [], warnings };
   readMap(context, first.tree, '');
   const more = warnings.splice(warningsMax).length;
   if (more > 0) warnings.push(`${path}: ${more} more settings are ignored`);
   return context;
 }
 
-function documentsOf(path: string, text: string, invisible: FileContext['invisible']): readonly Document[] {
+function documentsOf(path: string, text: string): readonly Document[] {
   try {
     return readYaml(text);
   } catch (error) {
-    throw error instanceof FileProblem
-      ? new UsageError(withNote(error.in(path), nearestNote(invisible, error.line)))
-      : error;
+    throw error instanceof FileProblem ? new UsageError(error.in(path)) : error;
   }
 }
 
@@ -82,12 +73,7 @@ function readMap(context: FileContext, { fields }: MappingTree, prefix: string):
     if (!context.sections.has(key)) readSetting(context, key, value);
     else if ('fields' in value) readMap(context, value, `${key}.`);
     else if ('items' in value || value.value !== null) {
-      throw new UsageError(
-        withNote(
-          `${context.path}:${value.line}: ${key}: expected a section of settings`,
-          nearestNote(context.invisible, value.line),
-        ),
-      );
+      throw new UsageError(`${context.path}:${value.line}: ${key}: expected a section of settings`);
     }
   }
 }
@@ -96,19 +82,17 @@ function readSetting(context: FileContext, key: string, value: Tree): void {
   const { line } = value;
   const where = `${context.path}:${line}: ${key.slice(0, shownKeyLengthMax)}`;
   const name = context.keys.get(key);
-  const invisible = context.invisible.get(line);
   if (name === undefined) {
     // A place for anchors, as in Compose files.
     if (key.startsWith('x-')) return;
     const nearest = context.warnings.length < warningsMax ? nearestName(key, context.keys.keys()) : undefined;
     context.warnings.push(
-      withNote(`${where}: unknown setting, ignored`, invisible ?? (nearest && `did you mean ${nearest}?`)),
+      `${where}: unknown setting, ignored${nearest === undefined ? '' : `; did you mean ${nearest}?`}`,
     );
     return;
   }
   const written = textOf(value);
-  if (written === undefined)
-    throw new UsageError(withNote(`${where}: expected one value or a list of values`, invisible));
+  if (written === undefined) throw new UsageError(`${where}: expected one value or a list of values`);
   if (context.assignments.some((earlier) => earlier.name === name)) {
     throw new UsageError(`${where}: set twice; it appears above under another name`);
   }
@@ -117,9 +101,7 @@ function readSetting(context: FileContext, key: string, value: Tree): void {
   if (text === '' && key.endsWith('token-file') && 'value' in value && value.value === null)
     context.warnings.push(`${where}: has no value, so no file is used`);
   if (text === '') return;
-  // The value may be in the following lines.
-  const note = invisibleName(text) && nearestNote(context.invisible, line);
-  context.assignments.push({ name, text, origin: { kind: 'file', path: context.path, line, key }, invisible: note });
+  context.assignments.push({ name, text, origin: { kind: 'file', path: context.path, line, key } });
 }
 
 /**

@@ -3,7 +3,7 @@
 // for `readFile` and `secretPath`.
 
 import { FileProblem } from '../files/file-problem.ts';
-import { invisibleName, withNote } from '../files/invisible-characters.ts';
+import { invisibleName } from '../files/invisible-characters.ts';
 import { namesSecretFile, secretPath } from '../files/secret-path.ts';
 import { messageOf } from '../runtime/error-text.ts';
 import { UsageError } from '../runtime/role.ts';
@@ -19,8 +19,6 @@ export interface OptionSources {
   /** The arguments after the command's name. */
   readonly argv: readonly string[];
   readonly env: Environment;
-  /** If `env` is from a file: by variable, where its line has invisible characters. */
-  readonly invisible?: ReadonlyMap<string, string>;
   /** Prefixes of environment variables, in order of precedence: `['ROLLCALL_', 'ETCD_']`. */
   readonly prefixes: readonly string[];
   /**
@@ -67,7 +65,7 @@ export function loadOptions<const T extends OptionTable>(table: T, sources: Opti
     const option = table[assignment.name]!;
     // Check values that another source overrides, too, so that a typing error does not stay hidden
     // until the flag is removed.
-    const invisible = invisibleIn(assignment, sources);
+    const invisible = invisibleName(assignment.text);
     const value = parseAssignment(option, assignment, invisible);
     if (origins.has(assignment.name)) continue;
     origins.set(assignment.name, assignment.origin);
@@ -77,7 +75,7 @@ export function loadOptions<const T extends OptionTable>(table: T, sources: Opti
     if (warning !== undefined) warnings.push(warning);
     // Any text is valid here, and what fails later does not know the file.
     if (invisible !== undefined && assignment.origin.kind !== 'flag') {
-      warnings.push(`${describeOrigin(assignment.origin)}: ${invisible}`);
+      warnings.push(`${describeOrigin(assignment.origin)}: the value has ${invisible}`);
     }
   }
   return { values: values as OptionValues<T>, origins, texts: assignments.map(({ text }) => text), warnings, ...rest };
@@ -117,16 +115,11 @@ function loadFile(table: OptionTable, stronger: readonly Assignment[], sources: 
   return readConfigFile(table, path.text, text);
 }
 
-function invisibleIn({ invisible, origin, text }: Assignment, sources: OptionSources): string | undefined {
-  const name = invisibleName(text);
-  const place = origin.kind === 'environment' ? sources.invisible?.get(origin.name) : invisible;
-  return name && (place ?? `the value has ${name}`);
-}
-
 function parseAssignment(option: Option, { text, origin }: Assignment, invisible: string | undefined): OptionValue {
   const parsed = parseOptionValue(option, text, origin.kind === 'file');
   if ('value' in parsed) return parsed.value;
-  throw usageErrorAt(origin, withNote(`"${excerpt(text)}" is not valid: expected ${parsed.expected}`, invisible));
+  const note = invisible === undefined ? '' : `; the value has ${invisible}`;
+  throw usageErrorAt(origin, `"${excerpt(text)}" is not valid: expected ${parsed.expected}${note}`);
 }
 
 /**

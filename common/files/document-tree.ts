@@ -88,3 +88,9 @@ export function lineOf(tree: Tree, path: readonly (string | number)[]): number {
   }
   return at.line;
 }
+
+/** The words of YAML 1.1, which are text in 1.2. They count where true or false is expected. */
+export function yamlBoolean(text: string): boolean | undefined {
+  if (/^(?:y|yes|on)$/i.test(text)) return true;
+  return /^(?:n|no|off)$/i.test(text) ? false : undefined;
+}

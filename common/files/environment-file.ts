@@ -1,8 +1,6 @@
 // Reads an environment file by the rules of systemd's EnvironmentFile= (systemd.exec(5)), so that
 // commands see what the units see. A `#` after a value is part of it, and `export` is not known.
 
-import { invisibleNotes, withNote } from './invisible-characters.ts';
-
 export interface LineWarning {
   readonly line: number;
   readonly message: string;
@@ -16,8 +14,6 @@ export interface EnvironmentFile {
   readonly lines: ReadonlyMap<string, number>;
   /** Lines that do not do what they seem to. */
   readonly warnings: readonly LineWarning[];
-  /** By variable: where its line has invisible characters. */
-  readonly invisible: ReadonlyMap<string, string>;
 }
 
 /** `text` has LF as its line end. */
@@ -59,13 +55,7 @@ export function readEnvironmentFile(text: string): EnvironmentFile {
     }
     for (; at <= end; at++) if (text[at] === '\n') line++;
   }
-  const notes = invisibleNotes(text);
-  return {
-    variables: Object.fromEntries(variables),
-    lines,
-    warnings: warnings.map((each) => ({ ...each, message: withNote(each.message, notes.get(each.line)) })),
-    invisible: new Map([...lines].flatMap(([name, line]) => (notes.has(line) ? [[name, notes.get(line)!]] : []))),
-  };
+  return { variables: Object.fromEntries(variables), lines, warnings };
 }
 
 /** Quotes count at the start of the value and after other quotes; elsewhere they are text. */

@@ -1,8 +1,8 @@
-// Reads YAML into trees. The library parses; aliases and merge keys are resolved here, because that
-// is where a small file can become a huge value. Time and memory are linear in the size of the
-// text and of the result, which both have a limit. yaml-tags.ts has the meanings of tags.
+// Reads YAML into trees. The library parses and applies the standard tags. Aliases and merge keys are resolved here,
+// because the library takes exponential time for nested merges, and forgets the lines.
 
-import type { CST, ErrorCode, LineCounter, ParsedNode, YAMLMap } from 'yaml';
+import { isUtf8 } from 'node:buffer';
+import type { ErrorCode, ParsedNode, YAMLMap } from 'yaml';
 import { lateLibraries } from '../runtime/late-libraries.ts';
 import {
   type Budget,
@@ -16,12 +16,10 @@ import {
   tooManyParts,
 } from './document-tree.ts';
 import { FileProblem } from './file-problem.ts';
-import { mergeTag, tagged, unknownTag } from './yaml-tags.ts';
 
 const lexemesPerPart = 3;
+const standard = 'tag:yaml.org,2002:';
 const documentsMax = 10_000;
-/** The parser gets only this much of a text that is too large. */
-const sampleCharacters = 16_384;
 
 /** The library's own messages may quote the text. */
 const reasons: Partial<Record<ErrorCode, string>> = {
@@ -31,6 +29,8 @@ const reasons: Partial<Record<ErrorCode, string>> = {
   BLOCK_AS_IMPLICIT_KEY: 'the indentation is wrong, or a value with ": " needs quotes',
   MISSING_CHAR: 'a quote, bracket, comma, colon or blank is missing',
   MULTILINE_IMPLICIT_KEY: 'a colon is missing, or the indentation is wrong',
+  TAG_RESOLVE_FAILED:
+    'a tag is not standard, or does not fit its value; remove it, or use quotes if the "!" is part of the value',
   TAB_AS_INDENT: 'tabs are not allowed as indentation',
 };
 
@@ -53,25 +53,20 @@ export function readYaml(text: string, limits: SizeLimits = documentLimits, budg
 function documentsOf(text: string, limits: SizeLimits, budget: Budget): readonly Document[] {
   const yaml = lateLibraries.yaml();
   const lines = new yaml.LineCounter();
-  const excess = weigh(text, limits, budget);
-  if (excess !== undefined) {
-    // A problem near the start, such as endless nesting, says more than the size.
-    Array.from(tokensOf(text.slice(0, sampleCharacters), lines, limits));
-    throw excess;
-  }
-  const lineAt = (offset: number): number => lines.linePos(offset).line;
-  const documents: Document[] = [];
-  let count = 0;
+  weigh(text, limits, budget);
+  const lineAt = (offset: number): number => lines.linePos(Math.max(0, offset)).line;
   // The library's test for repeated keys is quadratic. A `%YAML 1.1` line must not change types.
-  const composer = new yaml.Composer({ uniqueKeys: false, schema: 'core', resolveKnownTags: false, merge: false });
-  for (const { contents, errors } of composer.compose(tokensOf(text, lines, limits))) {
-    const [error] = errors;
-    if (error?.code === 'TAG_RESOLVE_FAILED') throw new FileProblem(unknownTag, lineAt(error.pos[0]));
-    if (error !== undefined) {
-      const reason = reasons[error.code] ?? 'unexpected text';
-      throw new FileProblem(`is not valid YAML: ${reason}`, lineAt(Math.max(0, error.pos[0])));
-    }
-    if (++count > documentsMax) throw new FileProblem(`has more than ${documentsMax} documents`);
+  const options = { uniqueKeys: false, schema: 'core', resolveKnownTags: true, merge: false, prettyErrors: false };
+  const parsed = yaml.parseAllDocuments(text, { ...options, lineCounter: lines });
+  if (parsed.length > documentsMax) throw new FileProblem(`has more than ${documentsMax} documents`);
+  const documents: Document[] = [];
+  // A stream without a document has its errors itself.
+  for (const { contents, errors, warnings } of 'empty' in parsed ? [{ ...parsed, contents: null }] : parsed) {
+    const error =
+      errors[0] ?? warnings.find(({ code }) => code === 'TAG_RESOLVE_FAILED' || code === 'BAD_COLLECTION_TYPE');
+    if (error?.code === 'RESOURCE_EXHAUSTION') throw tooDeep(lineAt(error.pos[0]));
+    if (error)
+      throw new FileProblem(`is not valid YAML: ${reasons[error.code] ?? 'unexpected text'}`, lineAt(error.pos[0]));
     const builder = new TreeBuilder(lineAt, budget, limits);
     const tree = builder.build(contents, 1, 0);
     if (!('value' in tree) || tree.value !== null) documents.push({ tree, repeated: builder.repeated });
@@ -79,39 +74,19 @@ function documentsOf(text: string, limits: SizeLimits, budget: Budget): readonly
   return documents;
 }
 
-/** Charges the budget, and returns the problem of a text that is too large. Unlike the parser, the lexer keeps nothing. */
-function weigh(text: string, limits: SizeLimits, budget: Budget): FileProblem | undefined {
+/** Refuses a text before the parser spends memory on it: a dense megabyte would take 550. The lexer keeps nothing. */
+function weigh(text: string, limits: SizeLimits, budget: Budget): void {
   const yaml = lateLibraries.yaml();
-  let [line, scalars] = [1, 0];
+  let [line, scalars, brackets] = [1, 0, 0];
   for (const lexeme of new yaml.Lexer().lex(text)) {
     for (let at = lexeme.indexOf('\n'); at >= 0; at = lexeme.indexOf('\n', at + 1)) line++;
-    if (lexeme === yaml.CST.SCALAR && ++scalars > limits.parts) return tooManyParts(line, limits);
+    if (lexeme === '[' || lexeme === '{') brackets++;
+    if (lexeme === ']' || lexeme === '}') brackets--;
+    if (brackets > documentLimits.depth + 1) throw tooDeep(line);
+    if (lexeme === yaml.CST.SCALAR && ++scalars > limits.parts) throw tooManyParts(line, limits);
     budget.lexemes -= weightOf(lexeme);
-    if (budget.lexemes < 0) return new FileProblem('has too many names, values and brackets', line);
+    if (budget.lexemes < 0) throw new FileProblem('has too many names, values and brackets', line);
   }
-  return undefined;
-}
-
-/** Stops at a limit before the parser has spent memory on the rest. */
-function* tokensOf(text: string, lines: LineCounter, limits: SizeLimits): Generator<CST.Token> {
-  const yaml = lateLibraries.yaml();
-  const parser = new yaml.Parser(lines.addNewLine);
-  lines.addNewLine(0);
-  for (const lexeme of new yaml.Lexer().lex(text)) {
-    for (const token of parser.next(lexeme)) {
-      if (token.type === 'error') throw new FileProblem('is not valid YAML: unexpected text', lines.lineStarts.length);
-      yield token;
-    }
-    const line = lines.lineStarts.length;
-    const open = parser.stack.at(-1);
-    if (parser.stack.length > documentLimits.depth + 2) throw tooDeep(line);
-    const isMapping = open?.type === 'block-map' || (open?.type === 'flow-collection' && open.start.source === '{');
-    if (isMapping && open.items.length > limits.keysPerMapping + 1) throw tooManyKeys(line, limits);
-    if (open !== undefined && 'items' in open && open.items.length > documentLimits.itemsPerList + 1) {
-      throw new FileProblem(`has a list with more than ${documentLimits.itemsPerList} entries`, line);
-    }
-  }
-  yield* parser.end();
 }
 
 /** By measured memory. Lists and mappings are large, and so are the lines and escapes of a long text. */
@@ -120,6 +95,7 @@ function weightOf(lexeme: string): number {
   return lexeme.length < 8 ? start : start + lexeme.length / 16 + lexeme.replace(/[^\\\n]+/g, '').length;
 }
 
+type Pair = YAMLMap.Parsed['items'][number];
 type Cost = Readonly<Omit<Budget, 'lexemes'>>;
 
 /** A tree, and what one more use of it costs. */
@@ -154,8 +130,7 @@ class TreeBuilder {
     const deepestBefore = this.#deepest;
     this.#deepest = depth;
     if (node.anchor !== undefined) this.#anchors.set(node.anchor, 'open');
-    const tree = tagged(this.#content(node, line, depth), node.tag);
-    if ('fields' in tree && tree.fields.size > this.#limits.keysPerMapping) throw tooManyKeys(line, this.#limits);
+    const tree = this.#content(node, line, depth);
     this.#spend({ parts: 1, characters: 'text' in tree ? tree.text.length : 0 }, line);
     if (node.anchor !== undefined) {
       const cost = { parts: parts - this.#budget.parts, characters: characters - this.#budget.characters };
@@ -167,16 +142,26 @@ class TreeBuilder {
 
   #content(node: ParsedNode, line: number, depth: number): Tree {
     if (depth > documentLimits.depth) throw tooDeep(line);
-    if (this.#yaml.isMap(node)) return { line, fields: this.#fields(node as YAMLMap.Parsed, line, depth + 1) };
-    if (this.#yaml.isSeq(node)) {
-      return {
-        line,
-        items: node.items.map((item) => this.build(this.#yaml.isPair(item) ? null : item, line, depth + 1)),
-      };
-    }
-    const { value = null, source = '' } = this.#yaml.isScalar(node) ? node : {};
+    const { isMap, isPair, isScalar, isSeq } = this.#yaml;
+    const list = (items: readonly unknown[]): Tree => {
+      const { itemsPerList } = documentLimits;
+      if (items.length > itemsPerList) throw new FileProblem(`has a list with more than ${itemsPerList} entries`, line);
+      const itemOf = (item: unknown): Tree =>
+        isPair(item)
+          ? { line, fields: this.#fields([item as Pair], line, depth + 2) }
+          : this.build(item as ParsedNode, line, depth + 1);
+      return { line, items: items.map(itemOf) };
+    };
+    if (isMap(node) && node.tag === `${standard}set`) return list(node.items.map(({ key }) => key));
+    if (isSeq(node) && node.tag !== `${standard}omap`) return list(node.items);
+    if (isMap(node) || isSeq(node)) return { line, fields: this.#fields(node.items as Pair[], line, depth + 1) };
+    const { value = null, source = '' } = isScalar(node) ? node : {};
     if (typeof value === 'number' || typeof value === 'boolean') return { line, value, text: source };
-    return value === null ? { line, value, text: '' } : { line, value: String(value), text: String(value) };
+    if (value instanceof Buffer && !isUtf8(value))
+      throw new FileProblem('has a !!binary value that is not text in UTF-8', line);
+    // A !!timestamp stays as it was written.
+    const text = value instanceof Buffer ? value.toString() : value === null ? '' : source;
+    return { line, value: value === null ? null : text, text };
   }
 
   #alias(name: string, line: number, depth: number): Tree {
@@ -192,7 +177,7 @@ class TreeBuilder {
   }
 
   /** Own keys win over merged ones, and earlier mappings of a merge over later ones. */
-  #fields({ items }: YAMLMap.Parsed, mappingLine: number, depth: number): ReadonlyMap<string, Tree> {
+  #fields(items: readonly Pair[], mappingLine: number, depth: number): ReadonlyMap<string, Tree> {
     const fields = new Map<string, Tree>();
     const own = new Set<string>();
     for (const pair of items) {
@@ -202,7 +187,7 @@ class TreeBuilder {
         throw new FileProblem('has a key that is not text; is a {{ template }} not filled in?', line);
       const value = this.build(pair.value, line, depth);
       const { tag, type } = this.#yaml.isScalar(pair.key) ? pair.key : {};
-      if (tag === undefined ? key.text === '<<' && type === 'PLAIN' : tag === mergeTag) {
+      if (tag === undefined ? key.text === '<<' && type === 'PLAIN' : tag === `${standard}merge`) {
         for (const merged of 'items' in value ? value.items : [value]) {
           if (!('fields' in merged)) throw new FileProblem('"<<" needs a mapping, or a list of mappings', line);
           for (const [name, field] of merged.fields) if (!fields.has(name)) fields.set(name, field);

@@ -2,8 +2,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import { FileProblem } from '../files/file-problem.ts';
-import { readUserBytes, readUserBytesLater } from '../files/user-file.ts';
-import { decodePem } from '../files/user-text.ts';
+import { decodePem, readUserBytes, readUserBytesLater } from '../files/user-file.ts';
 import { messageOf } from '../runtime/error-text.ts';
 import { StartError } from '../runtime/role.ts';
 import { pemBlocks } from '../x509/pem-blocks.ts';
@@ -57,10 +56,14 @@ export function certificatesOf(bytes: Buffer, setting: FileSetting): string {
       new X509Certificate(certificate);
     } catch (error) {
       const which = `certificate ${index + 1} of ${certificates.length}`;
-      throw problem(setting, `${which} is invalid: ${messageOf(error)}`, error);
+      throw problem(
+        setting,
+        `${which} is invalid; look for a missing line, or for blanks and other characters in it (${messageOf(error)})`,
+        error,
+      );
     }
   }
-  return text;
+  return `${certificates.join('\n')}\n`;
 }
 
 export function keyOf(bytes: Buffer, setting: FileSetting): string {

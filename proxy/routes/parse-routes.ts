@@ -2,7 +2,6 @@
 // Pure; routes-file.ts reads the file.
 
 import { formatHostPort } from '../../common/config/host-port.ts';
-import { invisibleNotes, withNote } from '../../common/files/invisible-characters.ts';
 import { parseRoute, type Route } from './route.ts';
 
 /** Each route has a listening socket. */
@@ -21,7 +20,7 @@ export function parseRoutesFile(text: string, taken: readonly Route[] = []): Par
     if (content === '') continue;
     const parsed = parseRoute(content.replace(quotedNumber, '$1$3'));
     if ('problem' in parsed) {
-      return { problem: withNote(`line ${index + 1}: ${parsed.problem}`, invisibleNotes(text).get(index + 1)) };
+      return { problem: `line ${index + 1}: ${parsed.problem}` };
     }
     const { route } = parsed;
     const address = formatHostPort(route.listen);

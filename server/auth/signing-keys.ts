@@ -2,8 +2,7 @@
 // with a public key alone, it only checks them.
 
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
-import { readUserBytes } from '../../common/files/user-file.ts';
-import { decodePem } from '../../common/files/user-text.ts';
+import { decodePem, readUserBytes } from '../../common/files/user-file.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import type { JwtSettings } from './auth-token-setting.ts';
 import type { SigningKeys } from './signed-tokens.ts';

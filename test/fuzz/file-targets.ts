@@ -6,7 +6,7 @@ import { commonOptions } from '../../common/config/common-options.ts';
 import { loadOptions } from '../../common/config/load-options.ts';
 import { readEnvironmentFile } from '../../common/files/environment-file.ts';
 import { FileProblem } from '../../common/files/file-problem.ts';
-import { decodePem, decodeText } from '../../common/files/user-text.ts';
+import { decodePem, decodeText } from '../../common/files/user-file.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import {
   goZeroLayout,

@@ -7,7 +7,6 @@
 // another system can also be written as it is.
 
 import { createHash, timingSafeEqual } from 'node:crypto';
-import { invisibleNotes, withNote } from '../../files/invisible-characters.ts';
 
 export type AccessScope = 'read' | 'write';
 
@@ -55,8 +54,7 @@ export function readTokenLines(text: string): AccessToken[] {
   for (const [index, line] of text.split('\n').entries()) {
     const words = line.replace(/(^|\s)#.*/, '').trim();
     if (words === '') continue;
-    const fail = (problem: string): Error =>
-      new Error(withNote(`line ${index + 1}: ${problem}`, invisibleNotes(text).get(index + 1)));
+    const fail = (problem: string): Error => new Error(`line ${index + 1}: ${problem}`);
     const [scope, secret = ''] = words.split(/\s+/);
     if (scope !== 'read' && scope !== 'write') throw fail('expected "read TOKEN" or "write TOKEN"');
     const token = tokenOf(scope, secret);

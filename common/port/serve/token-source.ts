@@ -2,7 +2,7 @@
 // date. A file that cannot be used changes nothing: the earlier tokens stay valid, and the log says
 // why.
 
-import { decodeText } from '../../files/user-text.ts';
+import { decodeSettings } from '../../files/user-file.ts';
 import type { Logger } from '../../log.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import { StartError, UsageError } from '../../runtime/role.ts';
@@ -84,7 +84,7 @@ export function openTokenSource(
 
 function linesOf(bytes: Buffer, { flag, path }: FileSetting): ReturnType<typeof readTokenLines> {
   try {
-    return readTokenLines(decodeText(bytes));
+    return readTokenLines(decodeSettings(bytes));
   } catch (error) {
     throw new StartError(`${flag} ${path}: ${(error as Error).message}`, { cause: error });
   }

@@ -5,7 +5,7 @@ import { parseDefinitions } from '../../../agent/definitions/parse-definitions.t
 import { loadOptions } from '../../../common/config/load-options.ts';
 import { readEnvironmentFile } from '../../../common/files/environment-file.ts';
 import { invisibleNotes } from '../../../common/files/invisible-characters.ts';
-import { decodePem } from '../../../common/files/user-text.ts';
+import { decodePem } from '../../../common/files/user-file.ts';
 import { readTokenLines } from '../../../common/port/serve/access-tokens.ts';
 import { messageOf } from '../../../common/runtime/error-text.ts';
 import { parseRoutesFile } from '../../../proxy/routes/parse-routes.ts';

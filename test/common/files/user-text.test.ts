@@ -2,8 +2,13 @@ import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import test from 'ava';
 import { readEnvironmentFile } from '../../../common/files/environment-file.ts';
 import { FileProblem } from '../../../common/files/file-problem.ts';
-import { readUserBytes, readUserBytesLater } from '../../../common/files/user-file.ts';
-import { decodePem, decodeText, encodedLike } from '../../../common/files/user-text.ts';
+import {
+  decodePem,
+  decodeText,
+  encodedLike,
+  readUserBytes,
+  readUserBytesLater,
+} from '../../../common/files/user-file.ts';
 
 function savedForms(text: string): Buffer[] {
   return ['\n', '\r\n', '\r']
@@ -22,7 +27,7 @@ test('Latin-1 is refused with its line, except in comments', (t) => {
   t.regex(error.in('f'), /^f:2: is not UTF-8/);
   t.notThrows(() => decodeText(Buffer.from('# köln\na: 1 # köln\n', 'latin1')));
   t.throws(() => decodeText(Buffer.from('a: "x # köln"\n', 'latin1')));
-  t.throws(() => decodeText(Buffer.from('#köln\n', 'latin1'), { hasComments: false }));
+  t.throws(() => decodeText(Buffer.from('#köln\n', 'latin1')));
 });
 
 test('a key is read however it was saved, and DER stays as it is', (t) => {
