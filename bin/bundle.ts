@@ -23,7 +23,7 @@ const threads = [
 ];
 
 /** Loaded by file name too, with `require`, when they are needed. */
-const lateModules = ['agent/definitions/hcl-library.cts', 'proxy/http/llhttp-code.cts'];
+const lateModules = ['agent/definitions/hcl-library.cts', 'common/x509/asn1-library.cts', 'proxy/http/llhttp-code.cts'];
 
 /**
  * Native code is loaded from its own package. `debug` uses supports-color if it is installed, which
@@ -130,7 +130,8 @@ const pageNotice =
   '/*! The dashboard contains Preact, (c) 2015-present Jason Miller, Preact Signals, (c) 2022-present Preact Team, ' +
   'dagre with graphlib, (c) 2012-2014 Chris Pettitt, and CodeMirror with Lezer, (c) 2016-present Marijn Haverbeke ' +
   'and others, under the MIT licence: https://opensource.org/license/mit, and yaml, (c) Eemeli Aro, under the ISC ' +
-  'licence: https://opensource.org/license/isc-license-txt */';
+  'licence: https://opensource.org/license/isc-license-txt, and jsdiff, (c) 2009-2015 Kevin Decker, under the BSD ' +
+  'licence: https://opensource.org/license/bsd-3-clause */';
 
 /** The dashboard's page. dashboard/page-files.ts knows its files. */
 async function bundlePage(): Promise<void> {

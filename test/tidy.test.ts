@@ -552,7 +552,7 @@ test('parsed JSON is not cast to a type', (t) => {
   const cast = /\b(JSON\.parse|jsonIn|objectIn)\(.*\) as [^u]|: (?!unknown)[A-Z[][^=]* = JSON\.parse\(/;
   const lines = checked.flatMap(({ path, code }) => code.split('\n').map((line) => `${path}: ${line.trim()}`));
   t.deepEqual(
-    lines.filter((line) => cast.test(line) && !line.startsWith('common/wire/api/json-scanner.ts')),
+    lines.filter((line) => cast.test(line)),
     [],
   );
 });

@@ -1,13 +1,14 @@
 // Fetches the public keys of an issuer: its JWKS (RFC 7517), perhaps by way of OpenID Connect Discovery.
 // issuer-keys.ts decides when.
 
-import { createPublicKey, type KeyObject, type webcrypto } from 'node:crypto';
+import { createLocalJWKSet } from 'jose/jwks/local';
 import { sendOutside } from '../../common/http/http-proxy.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import { type ClientTls, pemTls, publicTls } from '../../common/tls/client-tls.ts';
-import { type IssuerPlace, keyProblem } from './jwt-settings.ts';
+import type { IssuerPlace } from './jwt-settings.ts';
 import { shownClaim } from './login-refusal.ts';
 
 /** For all requests of one fetch together. */
@@ -17,31 +18,22 @@ const answerBytesMax = 1024 * 1024;
 const keysMax = 100;
 const redirectsMax = 3;
 
-export interface IssuerKey {
-  /** Empty if it has none. */
-  readonly id: string;
-  readonly key: KeyObject;
-}
-
 interface Fetching {
   readonly clock: Clock;
   readonly tls: ClientTls;
   readonly deadlineMs: number;
 }
 
+export type KeySet = ReturnType<typeof createLocalJWKSet>;
 export type FetchKeys = typeof fetchKeys;
 
-/** Rejects with an error that says what is wrong. Leaves out keys that cannot verify a signature. */
-export async function fetchKeys({ ca, kind, url }: IssuerPlace, clock: Clock): Promise<readonly IssuerKey[]> {
+/** Rejects with an error that says what is wrong. */
+export async function fetchKeys({ ca, kind, url }: IssuerPlace, clock: Clock): Promise<KeySet> {
   const fetching = { clock, tls: ca === '' ? publicTls : pemTls({ ca }), deadlineMs: clock.monotonicMs() + timeoutMs };
   const { keys } = await fetchObject(kind === 'jwks' ? new URL(url) : await discover(url, fetching), fetching);
   if (!Array.isArray(keys)) throw new Error('the answer has no list of keys');
   if (keys.length > keysMax) throw new Error(`the answer has more than ${keysMax} keys`);
-  return keys.flatMap((jwk: (webcrypto.JsonWebKey & { readonly kid?: unknown }) | null) => {
-    const key =
-      jwk === null || jwk.use === 'enc' ? undefined : attempt(() => createPublicKey({ key: jwk, format: 'jwk' }));
-    return key === undefined || keyProblem(key) !== undefined ? [] : { id: String(jwk?.kid ?? ''), key };
-  });
+  return createLocalJWKSet({ keys: keys.filter(isMapping) });
 }
 
 async function discover(issuerUrl: string, fetching: Fetching): Promise<URL> {

@@ -1,9 +1,12 @@
 // The keys of one issuer, and when they are fetched again. Logins wait only for their own issuer, and share
-// one fetch. DESIGN.md has the rules.
+// one fetch. DESIGN.md has the rules. jose chooses and imports the keys. Its remote key set would refuse
+// every login ten minutes into an outage of the issuer, and ask again for each.
 
+import type { JWSHeaderParameters } from 'jose';
+import { JWKSMultipleMatchingKeys } from 'jose/errors';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import type { IssuerKey } from './fetch-keys.ts';
+import type { KeySet } from './fetch-keys.ts';
 import { LoginRefusal } from './login-refusal.ts';
 
 /** A key that the issuer has withdrawn is accepted for this long. */
@@ -16,28 +19,31 @@ const pauseMs = 10_000;
 export type FetchReason = 'old' | 'unknown id' | 'wrong signature';
 
 export class IssuerKeys {
-  readonly #fetch: () => Promise<readonly IssuerKey[]>;
+  readonly #fetch: () => Promise<KeySet>;
   readonly #clock: Clock;
-  #keys: readonly IssuerKey[] = [];
+  #keys: KeySet | undefined;
   #fetchedMs = Number.NEGATIVE_INFINITY;
   /** Why the last fetch has failed. */
   #problem: string | undefined;
   #fetching: Promise<void> | undefined;
   readonly #triedMs = new Map<FetchReason, number>();
 
-  constructor(fetch: () => Promise<readonly IssuerKey[]>, clock: Clock) {
+  constructor(fetch: () => Promise<KeySet>, clock: Clock) {
     this.#fetch = fetch;
     this.#clock = clock;
   }
 
   /** Resolves with the first result of `use`, or with undefined if no key gives one. Rejects with a LoginRefusal. */
-  async withKey<T>(id: string, use: (key: IssuerKey) => Promise<T | undefined>): Promise<T | undefined> {
+  async withKey<T>(
+    header: JWSHeaderParameters,
+    use: (key: CryptoKey) => Promise<T | undefined>,
+  ): Promise<T | undefined> {
     const isRefreshed = this.#ageMs() >= freshMs && (await this.#refresh('old'));
-    const tried = this.#keysWith(id);
+    const tried = await this.#keysFor(header);
     const result = await firstResult(tried, use);
     if (result !== undefined) return result;
     if (!isRefreshed) await this.#refresh(tried.length === 0 ? 'unknown id' : 'wrong signature');
-    const keys = this.#keysWith(id);
+    const keys = await this.#keysFor(header);
     if (this.#problem !== undefined && keys.length === 0) throw new LoginRefusal('keys', this.#problem);
     return firstResult(
       keys.filter((key) => !tried.includes(key)),
@@ -49,8 +55,12 @@ export class IssuerKeys {
     return this.#clock.monotonicMs() - this.#fetchedMs;
   }
 
-  #keysWith(id: string): readonly IssuerKey[] {
-    return this.#ageMs() < usableMs ? this.#keys.filter((key) => id === '' || key.id === id) : [];
+  async #keysFor(header: JWSHeaderParameters): Promise<readonly CryptoKey[]> {
+    if (this.#keys === undefined || this.#ageMs() >= usableMs) return [];
+    return this.#keys(header).then(
+      (key) => [key],
+      (error: unknown) => (error instanceof JWKSMultipleMatchingKeys ? Array.fromAsync(error) : []),
+    );
   }
 
   /** Resolves with false during the pause. */

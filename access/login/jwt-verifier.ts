@@ -47,14 +47,14 @@ export class JwtVerifier {
       const text = `the JWT has the algorithm ${shownClaim(alg)}, and the method allows ${algorithms.join(', ')}`;
       throw new LoginRefusal('algorithm', text);
     }
-    const verifyWith = (key: KeyObject): Promise<Uint8Array | undefined> =>
+    const verifyWith = (key: CryptoKey | KeyObject): Promise<Uint8Array | undefined> =>
       compactVerify(jwt, key, { algorithms }).then(
         ({ payload }) => payload,
         // Another key may fit.
         () => undefined,
       );
     const payload = await (this.#keys instanceof IssuerKeys
-      ? this.#keys.withKey(kid, ({ key }) => verifyWith(key))
+      ? this.#keys.withKey({ alg, ...(kid !== '' && { kid }) }, verifyWith)
       : firstResult(this.#keys, verifyWith));
     if (payload !== undefined) return payload;
     const hint = kid === '' ? '' : `, whose key id is ${shownClaim(kid)}`;

@@ -2,12 +2,13 @@
 
 import type { X509Certificate } from 'node:crypto';
 import { validityOf } from '../../common/tls/validity.ts';
-import { type Extension, extensionsOf, hasExplicitCurve, oid } from '../../common/x509/certificate-fields.ts';
+import { extensionOf, fieldsOf, hasExplicitCurve, oid } from '../../common/x509/certificate-fields.ts';
 
 const rsaBitsMin = 2048;
 /** Those that every TLS 1.3 peer has (RFC 8446 section 4.2.3). */
 const curves = ['prime256v1', 'secp384r1', 'secp521r1'];
-const understood = [
+const understood: readonly string[] = [
+  oid.nameConstraints,
   oid.basicConstraints,
   oid.keyUsage,
   oid.extendedKeyUsage,
@@ -30,8 +31,9 @@ export function whyUnusable(certificate: X509Certificate): string | undefined {
   if (!usages.includes(oid.server) || !usages.includes(oid.client)) {
     return 'is limited to some uses (extendedKeyUsage), but must sign for servers and for clients';
   }
-  const isKnown = ({ isOfType }: Extension): boolean => [...understood, oid.nameConstraints].some(isOfType);
-  const isUnknown = extensionsOf(certificate).some((extension) => extension.isCritical && !isKnown(extension));
+  const isUnknown = fieldsOf(certificate).extensions?.some(
+    ({ critical, extnID }) => critical && !understood.includes(extnID),
+  );
   return isUnknown ? 'has a critical extension that clients may not know' : undefined;
 }
 
@@ -45,6 +47,6 @@ export function whyUnfit(certificate: X509Certificate, nowMs: number): string | 
   if (hasExplicitCurve(certificate))
     return 'has a key with explicit curve parameters, but clients demand a named curve';
   if (!certificate.subject) return 'has an empty subject, but clients demand a name';
-  if (!extensionsOf(certificate).some(({ isOfType }) => isOfType(oid.nameConstraints))) return undefined;
+  if (extensionOf(fieldsOf(certificate), oid.nameConstraints) === undefined) return undefined;
   return 'has name constraints, but core nodes sign for localhost, and for every machine that joins';
 }

@@ -5,7 +5,7 @@
 
 import { createHash, createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { validityOf } from '../../common/tls/validity.ts';
-import { lacksExtensions, limitsPaths } from '../../common/x509/certificate-fields.ts';
+import { lacksExtensions, pathLengthOf } from '../../common/x509/certificate-fields.ts';
 import {
   always,
   type CertificateRequest,
@@ -122,7 +122,9 @@ export function withSuccessor(authority: Authority, signer: Signer, { certificat
 export function hasLimits({ certificate }: Generation): boolean {
   const parsed = new X509Certificate(certificate);
   const { startMs, endMs } = validityOf(parsed);
-  return startMs > always.fromMs || endMs < always.toMs || limitsPaths(parsed) || lacksExtensions(parsed);
+  return (
+    startMs > always.fromMs || endMs < always.toMs || pathLengthOf(parsed) !== undefined || lacksExtensions(parsed)
+  );
 }
 
 /** Signs each CA that has limits again with its own key, if that is known. What it has signed stays valid. */

@@ -1,12 +1,12 @@
 // One HTTPS request to the join routes of one core node.
 
 import type { KeyObject } from 'node:crypto';
+import { createPublicKey, X509Certificate } from 'node:crypto';
 import { parseHostPort } from '../../common/config/host-port.ts';
 import { fetchText } from '../../common/http/send-request.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { type ClientTls, pemTls, publicTls } from '../../common/tls/client-tls.ts';
-import { issueCertificate } from '../../common/x509/issue-certificate.ts';
 
 export interface Exchange {
   /** `host:port`. */
@@ -51,8 +51,18 @@ export async function exchange({ connectMs, endpoint, path, post }: Exchange): P
   return { status, body: objectIn(text) };
 }
 
-/** Nobody looks at the dates or the name of this certificate. */
+/** A certificate without names and dates, and with an empty signature: what stands before and after a key on P-256. */
+const proof = {
+  before: Buffer.from(
+    '3081a030818e020101300a06082a8648ce3d0403023000301e170d3730303130313030303030305a170d3730303130313030303030305a3000',
+    'hex',
+  ),
+  after: Buffer.from('300a06082a8648ce3d040302030100', 'hex'),
+};
+
+/** The handshake proves the key, and nobody looks at the rest. Issuing a real certificate would cost each host 3 MB. */
 function provingTls(key: KeyObject, ca: string): ClientTls {
-  const proof = issueCertificate({ commonName: 'joining', names: [], usages: ['client'], fromMs: 0, toMs: 0, key });
-  return pemTls({ cert: proof.certificate, key: proof.key, ca });
+  const publicKey = createPublicKey(key).export({ type: 'spki', format: 'der' });
+  const cert = String(new X509Certificate(Buffer.concat([proof.before, publicKey, proof.after])));
+  return pemTls({ cert, key: String(key.export({ type: 'pkcs8', format: 'pem' })), ca });
 }

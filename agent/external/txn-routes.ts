@@ -6,7 +6,7 @@ import { keyLabel, writes } from '../../access/acl/route-needs.ts';
 import { otherScope } from '../../common/consul/json-fields.ts';
 import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
-import { parseExactJson } from '../../common/wire/api/json-scanner.ts';
+import { parseExactJson } from '../../common/wire/api/exact-json.ts';
 import type { ReadOptions } from '../../registry/kv/kv-reads.ts';
 import { isReadOperation, type KvOperation, kvVerbs } from '../../registry/kv/run-operations.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';

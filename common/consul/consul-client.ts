@@ -3,7 +3,7 @@
 import { ConnectionPool, fetchText } from '../http/send-request.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { productVersion } from '../version.ts';
-import { parseExactJson } from '../wire/api/json-scanner.ts';
+import { parseExactJson } from '../wire/api/exact-json.ts';
 import { type ConsulAnswer, type ConsulApi, ConsulError, type ConsulRequest, rollcallHeader } from './consul-api.ts';
 import type { ConsulAccess } from './consul-options.ts';
 

@@ -1,7 +1,11 @@
-// Reads those fields of a certificate (RFC 5280 section 4.1) that Node does not show. Pure.
+// Reads those fields of a certificate (RFC 5280 section 4.1) that Node does not show.
 
 import type { X509Certificate } from 'node:crypto';
-import { type DerValue, der, objectIdentifier, readValue, readValues, tag } from './der.ts';
+import type * as schema from '@peculiar/asn1-schema';
+import type * as x509 from '@peculiar/asn1-x509';
+import { requireBeside } from '../runtime/module-beside.ts';
+
+export const asn1 = (): typeof schema & typeof x509 => requireBeside(import.meta.url, 'asn1-library.cts');
 
 export const oid = {
   commonName: '2.5.4.3',
@@ -20,55 +24,29 @@ export const oid = {
   client: '1.3.6.1.5.5.7.3.2',
 } as const;
 
-export interface Extension {
-  readonly isOfType: (type: string) => boolean;
-  readonly isCritical: boolean;
-  readonly value: DerValue;
-  readonly whole: Buffer;
+export function fieldsOf({ raw }: X509Certificate): x509.TBSCertificate {
+  return asn1().AsnConvert.parse(raw, asn1().Certificate).tbsCertificate;
 }
 
-const extensionsTag = 0xa3;
-
-export function encoded({ content, tag }: DerValue): Buffer {
-  return der(tag, content);
+export function extensionOf({ extensions }: x509.TBSCertificate, type: string): x509.Extension | undefined {
+  return extensions?.find(({ extnID }) => extnID === type);
 }
 
-/** version, serialNumber, signature, issuer, validity, subject, subjectPublicKeyInfo, extensions */
-export function signedFields({ raw }: X509Certificate): DerValue[] {
-  return readValues(readValues(readValue(raw).value.content)[0]!.content);
-}
-
-export function extensionsOf(certificate: X509Certificate): Extension[] {
-  const list = signedFields(certificate)
-    .filter(({ tag }) => tag === extensionsTag)
-    .flatMap(({ content }) => readValues(readValue(content).value.content));
-  return list.map((extension) => {
-    // extnID, critical unless it is false, extnValue
-    const parts = readValues(extension.content);
-    return {
-      isOfType: (type) => objectIdentifier(type).equals(encoded(parts[0]!)),
-      isCritical: parts.length === 3 && parts[1]!.content[0] !== 0,
-      value: readValue(parts.at(-1)!.content).value,
-      whole: encoded(extension),
-    };
-  });
-}
-
-/** Whether a CA limits how many other CAs may be below it. */
-export function limitsPaths(certificate: X509Certificate): boolean {
-  const constraints = extensionsOf(certificate).find(({ isOfType }) => isOfType(oid.basicConstraints));
-  return constraints !== undefined && readValues(constraints.value.content).length > 1;
+/** How many other CAs may be below a CA; undefined if there is no limit. */
+export function pathLengthOf(certificate: X509Certificate): number | undefined {
+  const found = extensionOf(fieldsOf(certificate), oid.basicConstraints);
+  return found && asn1().AsnConvert.parse(found.extnValue, asn1().BasicConstraints).pathLenConstraint;
 }
 
 /** Whether a CA lacks what RFC 5280 section 4.2.1 demands. `openssl -x509_strict` and Python 3.13 refuse such a CA. */
 export function lacksExtensions(certificate: X509Certificate): boolean {
-  const all = extensionsOf(certificate);
-  const find = (type: string): Extension | undefined => all.find(({ isOfType }) => isOfType(type));
-  return !(find(oid.basicConstraints)?.isCritical && find(oid.keyUsage) && find(oid.subjectKeyIdentifier));
+  const find = extensionOf.bind(undefined, fieldsOf(certificate));
+  return !(find(oid.basicConstraints)?.critical && find(oid.keyUsage) && find(oid.subjectKeyIdentifier));
 }
 
 /** Whether an EC key spells out its curve instead of naming it, which RFC 5480 section 2.1.1 forbids. */
 export function hasExplicitCurve(certificate: X509Certificate): boolean {
-  const [algorithm] = readValues(signedFields(certificate)[6]!.content);
-  return certificate.publicKey.asymmetricKeyType === 'ec' && readValues(algorithm!.content)[1]?.tag === tag.sequence;
+  const { parameters } = fieldsOf(certificate).subjectPublicKeyInfo.algorithm;
+  const sequenceTag = 0x30;
+  return certificate.publicKey.asymmetricKeyType === 'ec' && new Uint8Array(parameters ?? [])[0] === sequenceTag;
 }

@@ -2,18 +2,18 @@
 // `rollcall cert` and --auto-tls. Keys are on the curve P-256, which every TLS client supports.
 
 import {
-  createHash,
   createPublicKey,
   generateKeyPairSync,
+  hash,
   type KeyObject,
   randomBytes,
   sign,
   X509Certificate,
 } from 'node:crypto';
 import { isIP } from 'node:net';
+import type * as x509 from '@peculiar/asn1-x509';
 import { addressOctets } from '../host/address-octets.ts';
-import { encoded, extensionsOf, oid, signedFields } from './certificate-fields.ts';
-import { bitString, der, explicit, integer, objectIdentifier, sequence, tag, time } from './der.ts';
+import { asn1, extensionOf, fieldsOf, oid } from './certificate-fields.ts';
 
 export interface CertificateRequest {
   readonly commonName?: string;
@@ -32,6 +32,8 @@ export interface CertificateRequest {
 /** Whether the owner accepts TLS connections with the certificate, opens them, or both. */
 export type Usage = 'server' | 'client';
 
+type Period = Pick<CertificateRequest, 'fromMs' | 'toMs'>;
+
 export interface IssuedCertificate {
   /** PEM. */
   readonly certificate: string;
@@ -44,8 +46,6 @@ export interface Issuer {
   readonly certificate: X509Certificate;
   readonly key: KeyObject;
 }
-
-const yes = Buffer.from([0xff]);
 
 /** Creates a key and its certificate. Without an issuer, the certificate signs itself. */
 export function issueCertificate(request: CertificateRequest, issuer?: Issuer): IssuedCertificate {
@@ -62,28 +62,32 @@ export function certify(
   publicKey: KeyObject,
   issuer: Issuer | Pick<Issuer, 'key'>,
 ): string {
-  const signer = issuer.key;
-  const issuerFields = 'certificate' in issuer ? fieldsOf(issuer.certificate) : undefined;
-  const algorithm = signatureAlgorithm(signer);
-  const subject = nameOf(request);
-  const publicKeyInfo = publicKey.export({ type: 'spki', format: 'der' });
-  const toBeSigned = sequence(
-    // Version 3, counted from zero.
-    explicit(0, integer(Buffer.from([2]))),
-    integer(serialNumber()),
-    algorithm,
-    issuerFields?.subject ?? subject,
-    sequence(time(request.fromMs), time(request.toMs)),
-    subject,
-    publicKeyInfo,
-    explicit(3, extensions(request, publicKeyInfo, issuerFields?.keyId ?? keyIdentifier(publicKeyInfo))),
-  );
-  return signedBy(signer, toBeSigned);
+  const { AsnConvert, SubjectPublicKeyInfo, TBSCertificate, Version } = asn1();
+  const ofIssuer = 'certificate' in issuer ? fieldsOf(issuer.certificate) : undefined;
+  const fields = new TBSCertificate({
+    version: Version.v3,
+    serialNumber: serialNumber(),
+    issuer: ofIssuer?.subject ?? nameOf(request),
+    subject: nameOf(request),
+    subjectPublicKeyInfo: AsnConvert.parse(publicKey.export({ type: 'spki', format: 'der' }), SubjectPublicKeyInfo),
+  });
+  return signed(fields, request, extensionsFor(request, keyIdOf(fields), keyIdOf(ofIssuer ?? fields)), issuer.key);
 }
 
-function signedBy(key: KeyObject, toBeSigned: Buffer): string {
-  const certificate = sequence(toBeSigned, signatureAlgorithm(key), bitString(sign('sha256', toBeSigned, key)));
-  return new X509Certificate(certificate).toString();
+function signed(fields: x509.TBSCertificate, period: Period, extensions: x509.Extension[], key: KeyObject): string {
+  const { AsnConvert, Certificate, Extensions, TBSCertificate, Validity } = asn1();
+  const signatureAlgorithm = algorithmOf(key);
+  // RFC 5280 allows no fraction of a second.
+  const dateOf = (ms: number): Date => new Date(Math.floor(ms / 1000) * 1000);
+  const tbsCertificate = new TBSCertificate({
+    ...fields,
+    signature: signatureAlgorithm,
+    validity: new Validity({ notBefore: dateOf(period.fromMs), notAfter: dateOf(period.toMs) }),
+    extensions: new Extensions(extensions),
+  });
+  const signatureValue = new Uint8Array(sign('sha256', Buffer.from(AsnConvert.serialize(tbsCertificate)), key)).buffer;
+  const certificate = new Certificate({ tbsCertificate, signatureAlgorithm, signatureValue });
+  return new X509Certificate(Buffer.from(AsnConvert.serialize(certificate))).toString();
 }
 
 /** The period of a certificate that no clock can make invalid (RFC 5280 section 4.1.2.5). */
@@ -91,35 +95,28 @@ export const always = { fromMs: 0, toMs: Date.UTC(9999, 11, 31, 23, 59, 59) } as
 
 /** The certificate of a self-signed CA again, valid `always` and without a limit on the length of paths. */
 export function withoutLimits(certificate: X509Certificate, key: KeyObject): string {
-  return signedAgain({ certificate, key }, always, sequence(der(tag.boolean, yes)));
+  return signedAgain({ certificate, key }, always, new (asn1().BasicConstraints)({ cA: true }));
 }
 
 /**
  * The certificate of a self-signed CA again, with the extensions that strict verifiers demand. What it has signed
  * stays valid. `constraints` replaces the value of its basicConstraints.
  */
-export function signedAgain(
-  { certificate, key }: Issuer,
-  { fromMs, toMs }: Pick<CertificateRequest, 'fromMs' | 'toMs'>,
-  constraints?: Buffer,
-): string {
+export function signedAgain({ certificate, key }: Issuer, period: Period, constraints?: x509.BasicConstraints): string {
   // The serial number stays, because certificates may name their issuer by it.
-  const [version, serial, , issuer, , subject, publicKey] = signedFields(certificate).map(encoded);
-  const given = extensionsOf(certificate);
-  const has = (type: string): boolean => given.some(({ isOfType }) => isOfType(type));
-  const list = given.flatMap(({ isOfType, value, whole }) => {
-    if (isOfType(oid.basicConstraints)) return extension(oid.basicConstraints, constraints ?? encoded(value), true);
+  const fields = fieldsOf(certificate);
+  const hasKeyId = extensionOf(fields, oid.subjectKeyIdentifier) !== undefined;
+  const list = [...(fields.extensions ?? [])].flatMap((given) => {
+    if (given.extnID === oid.basicConstraints) {
+      return constraints ? extension(given.extnID, constraints, true) : Object.assign(given, { critical: true });
+    }
     // It would contradict the identifier that is added below.
-    return isOfType(oid.authorityKeyIdentifier) && !has(oid.subjectKeyIdentifier) ? [] : whole;
+    return given.extnID === oid.authorityKeyIdentifier && !hasKeyId ? [] : given;
   });
   // Without the extension, the key had every usage, and some operators use the CA as a server's certificate too.
-  if (!has(oid.keyUsage)) list.push(usageExtension('both'));
-  if (!has(oid.subjectKeyIdentifier)) {
-    list.push(extension(oid.subjectKeyIdentifier, der(tag.octetString, fieldsOf(certificate).keyId)));
-  }
-  const validity = sequence(time(fromMs), time(toMs));
-  const fields = [version!, serial!, signatureAlgorithm(key), issuer!, validity, subject!, publicKey!];
-  return signedBy(key, sequence(...fields, explicit(3, sequence(...list))));
+  if (extensionOf(fields, oid.keyUsage) === undefined) list.push(usageExtension('both'));
+  if (!hasKeyId) list.push(extension(oid.subjectKeyIdentifier, keyIdOf(fields)));
+  return signed(fields, period, list, key);
 }
 
 /** What an existing certificate may be used for; empty for an authority. */
@@ -130,64 +127,74 @@ export function usagesOf({ ca, keyUsage }: X509Certificate): readonly Usage[] {
 }
 
 /** Random, positive and not longer than the 20 octets that RFC 5280 allows. */
-function serialNumber(): Buffer {
-  const bytes = randomBytes(16);
+function serialNumber(): ArrayBuffer {
+  const bytes = new Uint8Array(randomBytes(16));
   bytes[0] = (bytes[0]! & 0x7f) | 0x40;
-  return bytes;
+  return bytes.buffer;
 }
 
-function signatureAlgorithm({ asymmetricKeyType }: KeyObject): Buffer {
-  if (asymmetricKeyType === 'ec') return sequence(objectIdentifier(oid.ecdsaWithSha256));
-  if (asymmetricKeyType === 'rsa') return sequence(objectIdentifier(oid.rsaWithSha256), der(tag.null));
-  throw new Error(`keys of type ${asymmetricKeyType} cannot sign certificates here: use an EC or RSA key`);
+function algorithmOf({ asymmetricKeyType: type }: KeyObject): x509.AlgorithmIdentifier {
+  const { AlgorithmIdentifier } = asn1();
+  if (type === 'ec') return new AlgorithmIdentifier({ algorithm: oid.ecdsaWithSha256 });
+  if (type === 'rsa') return new AlgorithmIdentifier({ algorithm: oid.rsaWithSha256, parameters: null });
+  throw new Error(`keys of type ${type} cannot sign certificates here: use an EC or RSA key`);
 }
 
-function nameOf({ commonName, organization }: CertificateRequest): Buffer {
-  const part = (type: string, text: string | undefined): Buffer[] =>
-    text === undefined ? [] : [der(tag.set, sequence(objectIdentifier(type), der(tag.utf8String, Buffer.from(text))))];
-  return sequence(...part(oid.organization, organization), ...part(oid.commonName, commonName));
+function nameOf({ commonName, organization }: CertificateRequest): x509.Name {
+  const { AttributeTypeAndValue, AttributeValue, Name, RelativeDistinguishedName } = asn1();
+  const part = (type: string, utf8String: string | undefined): x509.RelativeDistinguishedName[] =>
+    utf8String === undefined
+      ? []
+      : [
+          new RelativeDistinguishedName([
+            new AttributeTypeAndValue({ type, value: new AttributeValue({ utf8String }) }),
+          ]),
+        ];
+  return new Name([...part(oid.organization, organization), ...part(oid.commonName, commonName)]);
 }
 
-/** Octet by octet as in the certificate: verifiers compare the encoded names and identifiers. */
-function fieldsOf(certificate: X509Certificate): { readonly subject: Buffer; readonly keyId: Buffer } {
-  const [subject, publicKey] = signedFields(certificate).slice(5).map(encoded);
-  const found = extensionsOf(certificate).find(({ isOfType }) => isOfType(oid.subjectKeyIdentifier));
-  return { subject: subject!, keyId: found?.value.content ?? keyIdentifier(publicKey!) };
+/** RFC 5280 section 4.2.1.2 allows any method that gives the same identifier for the same key. */
+function keyIdOf(fields: x509.TBSCertificate): x509.KeyIdentifier {
+  const { AsnConvert, KeyIdentifier } = asn1();
+  const given = extensionOf(fields, oid.subjectKeyIdentifier);
+  if (given !== undefined) return AsnConvert.parse(given.extnValue, KeyIdentifier);
+  const digest = hash('sha256', Buffer.from(AsnConvert.serialize(fields.subjectPublicKeyInfo)), 'buffer');
+  return new KeyIdentifier(new Uint8Array(digest.subarray(0, 20)));
 }
 
-function extensions(request: CertificateRequest, publicKey: Buffer, authorityKeyId: Buffer): Buffer {
-  const isAuthority = request.usages.length === 0;
+function extensionsFor(
+  { names, usages }: CertificateRequest,
+  keyId: x509.KeyIdentifier,
+  issuerKeyId: x509.KeyIdentifier,
+): x509.Extension[] {
+  const { AuthorityKeyIdentifier, BasicConstraints, ExtendedKeyUsage, GeneralName, SubjectAlternativeName } = asn1();
+  const cA = usages.length === 0;
   const list = [
-    extension(oid.basicConstraints, sequence(...(isAuthority ? [der(tag.boolean, yes)] : [])), true),
-    usageExtension(isAuthority ? 'authority' : 'handshakes'),
-    extension(oid.subjectKeyIdentifier, der(tag.octetString, keyIdentifier(publicKey))),
-    extension(oid.authorityKeyIdentifier, sequence(der(0x80, authorityKeyId))),
+    extension(oid.basicConstraints, new BasicConstraints({ cA }), true),
+    usageExtension(cA ? 'authority' : 'handshakes'),
+    extension(oid.subjectKeyIdentifier, keyId),
+    extension(oid.authorityKeyIdentifier, new AuthorityKeyIdentifier({ keyIdentifier: issuerKeyId })),
   ];
-  if (!isAuthority) {
-    const usages = request.usages.map((usage) => objectIdentifier(oid[usage]));
-    list.push(extension(oid.extendedKeyUsage, sequence(...usages)));
-  }
-  if (request.names.length > 0) list.push(extension(oid.subjectAltName, sequence(...request.names.map(generalName))));
-  return sequence(...list);
+  if (!cA) list.push(extension(oid.extendedKeyUsage, new ExtendedKeyUsage(usages.map((usage) => oid[usage]))));
+  const others = names.map(
+    (name) => new GeneralName(isIP(name) === 0 ? { dNSName: name } : { iPAddress: addressText(name) }),
+  );
+  if (others.length > 0) list.push(extension(oid.subjectAltName, new SubjectAlternativeName(others)));
+  return list;
 }
 
-function usageExtension(purpose: 'authority' | 'handshakes' | 'both'): Buffer {
-  // Bits from the left: 0 is digitalSignature, 5 keyCertSign, 6 cRLSign.
-  const bits = { authority: 0x06, handshakes: 0x80, both: 0x86 }[purpose];
-  return extension(oid.keyUsage, bitString(Buffer.of(bits), purpose === 'handshakes' ? 7 : 1), true);
+/** The library does not know `::ffff:10.0.0.1`. */
+function addressText(address: string): string {
+  return isIP(address) === 4 ? address : addressOctets(address)!.toString('hex').match(/.{4}/g)!.join(':');
 }
 
-function extension(type: string, value: Buffer, isCritical = false): Buffer {
-  const critical = isCritical ? [der(tag.boolean, yes)] : [];
-  return sequence(objectIdentifier(type), ...critical, der(tag.octetString, value));
+function usageExtension(purpose: 'authority' | 'handshakes' | 'both'): x509.Extension {
+  const { KeyUsage, KeyUsageFlags: flags } = asn1();
+  const [authority, handshakes] = [flags.keyCertSign | flags.cRLSign, flags.digitalSignature];
+  return extension(oid.keyUsage, new KeyUsage({ authority, handshakes, both: authority | handshakes }[purpose]), true);
 }
 
-/** RFC 5280 section 4.2.1.2: any method that gives the same identifier for the same key. */
-function keyIdentifier(publicKeyInfo: Buffer): Buffer {
-  return createHash('sha256').update(publicKeyInfo).digest().subarray(0, 20);
-}
-
-/** `[2] dNSName` or `[7] iPAddress`. */
-function generalName(name: string): Buffer {
-  return isIP(name) === 0 ? der(0x82, Buffer.from(name, 'latin1')) : der(0x87, addressOctets(name)!);
+function extension(extnID: string, value: object, critical = false): x509.Extension {
+  const { AsnConvert, Extension, OctetString } = asn1();
+  return new Extension({ extnID, critical, extnValue: new OctetString(AsnConvert.serialize(value)) });
 }

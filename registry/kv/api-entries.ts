@@ -1,7 +1,7 @@
 // Consul's keys as a client of the agent's API names and gets them. Keys are in latin1, because they may have any bytes.
 
 import * as v from 'valibot';
-import { parseExactJson } from '../../common/wire/api/json-scanner.ts';
+import { parseExactJson } from '../../common/wire/api/exact-json.ts';
 import type { KvEntry, LockHolder } from '../records/kv/kv-entry.ts';
 
 const apiEntry = v.object({

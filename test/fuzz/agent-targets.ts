@@ -25,7 +25,7 @@ import { readQuery } from '../../agent/requests/read-query.ts';
 import { parseFilter } from '../../common/consul/filter-expression.ts';
 import { FieldProblem, JsonFields } from '../../common/consul/json-fields.ts';
 import { FilterProblem } from '../../common/consul/linear-pattern.ts';
-import { JsonError, parseExactJson } from '../../common/wire/api/json-scanner.ts';
+import { JsonError, parseExactJson } from '../../common/wire/api/exact-json.ts';
 import { readStoredValue } from '../../registry/records/kv/kv-entry.ts';
 import { inspectResponse } from '../agent/docker/fake-engine.ts';
 import { type FuzzTarget, jsonTarget, textTarget } from './target.ts';

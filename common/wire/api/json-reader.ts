@@ -7,23 +7,22 @@
 // unknown enum names and text after the document are errors.
 
 import { assert } from '../../runtime/assert.ts';
+import { isMapping } from '../../runtime/parsed-values.ts';
 import type { MessageField, MessageType } from '../protobuf/message-type.ts';
-import type { JsonScanner } from './json-scanner.ts';
+import { JsonError, jsonDepthMax } from './exact-json.ts';
 
-export type ReadJson = (scanner: JsonScanner) => unknown;
+/** Takes a result of `parseExactJson`. Throws a JsonError. */
+export type ReadJson = (value: unknown, depth: number) => unknown;
 
 interface FieldReader {
   readonly field: MessageField;
-  /** This field's bit among the fields seen so far. */
+  /** Names what only one key of an object may set: the field in both its spellings, or its oneof. */
   readonly bit: number;
-  /** The bits of the other fields of its oneof. */
-  readonly rivals: number;
   readonly read: ReadJson;
 }
 
 const compiled = new WeakMap<MessageType<unknown>, ReadJson>();
 
-/** The reader of a message type. It starts at the beginning of the value and consumes all of it. */
 export function jsonReader(type: MessageType<unknown>): ReadJson {
   return compiled.getOrInsertComputed(type, compileMessage);
 }
@@ -31,145 +30,96 @@ export function jsonReader(type: MessageType<unknown>): ReadJson {
 function compileMessage(type: MessageType<unknown>): ReadJson {
   assert(type.fields.length <= 31, `${type.name} has more fields than a bit mask holds`);
   let readers: Map<string, FieldReader> | undefined;
-  return (scanner) => {
+  return (value, depth) => {
     // Not while compiling: types refer to each other, for example RequestOp and TxnRequest.
     readers ??= fieldReaders(type);
-    scanner.open(0x7b, `${type.name} as an object`);
+    if (!isMapping(value)) throw unexpected(type.name, 'an object', value);
+    if (depth >= jsonDepthMax) throw new JsonError(`json: nested deeper than ${jsonDepthMax}`);
     const message = type.create() as Record<string, unknown>;
     let seen = 0;
-    for (let first = true; scanner.more(0x7d, first); first = false) {
-      const name = scanner.name();
+    for (const name in value) {
       const reader = readers.get(name);
-      if (reader === undefined) {
-        scanner.value();
-        continue;
+      if (reader === undefined || value[name] === null) continue;
+      const { bit, field, read } = reader;
+      if ((seen & bit) !== 0) {
+        const fault = field.oneof === undefined ? 'is given twice' : `is one too many of ${field.oneof}`;
+        throw new JsonError(`json: ${type.name}: field "${name}" ${fault}`);
       }
-      // protojson refuses both duplicate fields and several fields of a oneof; JSON.parse would
-      // keep the last one.
-      if ((seen & reader.bit) !== 0) throw scanner.error(`${type.name}: field ${JSON.stringify(name)} is given twice`);
-      if (scanner.word('null')) continue;
-      if ((seen & reader.rivals) !== 0) {
-        throw scanner.error(
-          `${type.name}: ${JSON.stringify(name)}: only one field of ${reader.field.oneof} may be given`,
-        );
-      }
-      message[reader.field.key] = reader.read(scanner);
-      seen |= reader.bit;
+      seen |= bit;
+      message[field.key] = read(value[name], depth + 1);
     }
     return message;
   };
 }
 
-function fieldReaders(type: MessageType<unknown>): Map<string, FieldReader> {
+function fieldReaders({ fields, name }: MessageType<unknown>): Map<string, FieldReader> {
   const readers = new Map<string, FieldReader>();
-  for (const [index, field] of type.fields.entries()) {
-    const rivals = type.fields.reduce(
-      (mask, other, i) =>
-        field.oneof !== undefined && other.oneof === field.oneof && i !== index ? mask | (1 << i) : mask,
-      0,
-    );
-    const reader = { field, bit: 1 << index, rivals, read: compileField(type, field) };
-    readers.set(field.name, reader);
-    readers.set(field.jsonName, reader);
+  for (const field of fields) {
+    const first = fields.findIndex((it) => it === field || (it.oneof !== undefined && it.oneof === field.oneof));
+    const reader = { field, bit: 1 << first, read: compileField(field, `${name}.${field.name}`) };
+    readers.set(field.name, reader).set(field.jsonName, reader);
   }
   return readers;
 }
 
-function compileField(type: MessageType<unknown>, field: MessageField): ReadJson {
-  const label = `${type.name}.${field.name}`;
+function compileField(field: MessageField, label: string): ReadJson {
   const read = compileValue(field, label);
   if (!field.repeated) return read;
-  return (scanner) => {
-    scanner.open(0x5b, `${label} as a list`);
-    const list: unknown[] = [];
-    for (let first = true; scanner.more(0x5d, first); first = false) list.push(read(scanner));
-    return list;
+  return (value, depth) => {
+    if (!Array.isArray(value)) throw unexpected(label, 'a list', value);
+    return value.map((each) => read(each, depth + 1));
   };
 }
 
 function compileValue(field: MessageField, label: string): ReadJson {
-  switch (field.kind) {
+  const { kind } = field;
+  const refuse = (expected: string, value: unknown): never => {
+    throw unexpected(label, expected, value);
+  };
+  switch (kind) {
     case 'bytes':
-      return (scanner) => readBytes(scanner, label);
+      // Go's decoder ignores line breaks, which `base64` inserts without -w0.
+      return (value) =>
+        (typeof value === 'string' && (decodeBase64(value) ?? decodeBase64(value.replace(/[\r\n]/g, '')))) ||
+        refuse('base64 text', value);
     case 'string':
-      return (scanner) => readString(scanner, `${label} as a string`);
+      return (value) => (typeof value === 'string' && value.isWellFormed() ? value : refuse('a string', value));
     case 'bool':
-      return (scanner) => {
-        if (scanner.word('true')) return true;
-        if (scanner.word('false')) return false;
-        throw scanner.unexpected(`${label} as true or false`);
-      };
-    case 'enum':
-      return enumReader(field, label);
+      return (value) => (typeof value === 'boolean' ? value : refuse('true or false', value));
+    case 'enum': {
+      const numbers = new Map(Object.entries(field.enumNames ?? {}).map(([number, name]) => [name, Number(number)]));
+      return (value) =>
+        typeof value === 'string'
+          ? (numbers.get(value) ?? refuse(`one of ${[...numbers.keys()].join(', ')}`, value))
+          : Number(readInteger(value, kind, label));
+    }
     case 'message':
-      return messageReader(field, label);
+      return (value, depth) =>
+        isMapping(value) ? jsonReader(field.messageType!())(value, depth) : refuse('an object', value);
     default: {
-      const kind = field.kind;
       const asBigint = (kind === 'int64' || kind === 'uint64') && !field.asNumber;
-      return (scanner) => {
-        const value = readInteger(scanner, kind, label);
-        return asBigint ? BigInt(value) : Number(value);
-      };
+      return (value) => (asBigint ? BigInt : Number)(readInteger(value, kind, label));
     }
   }
 }
 
-function messageReader(field: MessageField, label: string): ReadJson {
-  let read: ReadJson | undefined;
-  return (scanner) => {
-    if (scanner.peek() !== 0x7b) throw scanner.unexpected(`${label} as an object`);
-    if (read === undefined) {
-      assert(field.messageType !== undefined, `${label} has no message type`);
-      read = jsonReader(field.messageType());
-    }
-    return read(scanner);
-  };
+/** Exponents and fractions are allowed if the value is an integer. Beyond 2^53, they would be rounded. */
+function readInteger(value: unknown, kind: IntegerKind, label: string): bigint | number {
+  const text = typeof value === 'string' || typeof value === 'number' || typeof value === 'bigint' ? String(value) : '';
+  if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
+  const isExact = typeof value !== 'number' && /^-?(?:0|[1-9]\d{0,19})$/.test(text);
+  const isSafe = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/.test(text) && Number.isSafeInteger(Number(text));
+  const integer = isExact ? BigInt(text) : isSafe ? BigInt(Number(text)) : undefined;
+  const [low, high] = bounds[kind];
+  if (integer === undefined || integer < low || integer > high) throw unexpected(label, `an integer of ${kind}`, value);
+  return integer;
 }
 
-function enumReader(field: MessageField, label: string): ReadJson {
-  const numbers = new Map(Object.entries(field.enumNames ?? {}).map(([number, name]) => [name, Number(number)]));
-  return (scanner) => {
-    if (scanner.peek() !== 0x22) return Number(readInteger(scanner, 'enum', label));
-    const start = scanner.at;
-    const name = scanner.string();
-    const number = numbers.get(name);
-    if (number !== undefined) return number;
-    scanner.at = start;
-    throw scanner.error(`${label}: ${shorten(name)} is not one of ${[...numbers.keys()].join(', ')}`);
-  };
-}
-
-function readString(scanner: JsonScanner, expected: string): string {
-  if (scanner.peek() !== 0x22) throw scanner.unexpected(expected);
-  return scanner.string();
-}
-
-/** Reads an integer; returns a JavaScript number if it is short enough for one. */
-function readInteger(scanner: JsonScanner, kind: IntegerKind, label: string): bigint | number {
-  const code = scanner.peek();
-  const start = scanner.at;
-  const quoted = code === 0x22;
-  if (!quoted && code !== 0x2d && !(code >= 0x30 && code <= 0x39)) throw scanner.unexpected(`${label} as an integer`);
-  const text = quoted ? scanner.string() : scanner.number();
-  if (text.length < 10 && /^[1-9]\d*$/.test(text)) return Number(text);
-  const value = parseInteger(text, kind);
-  if (typeof value === 'bigint') return value;
-  scanner.at = start;
-  const reason = value === 'out of range' ? `out of range for ${kind}` : 'not an integer';
-  throw scanner.error(`${label}: ${quoted ? shorten(text) : text.slice(0, 40)} is ${reason}`);
-}
-
-function readBytes(scanner: JsonScanner, label: string): Buffer {
-  if (scanner.peek() !== 0x22) throw scanner.unexpected(`${label} as base64 text`);
-  const start = scanner.at;
-  const plain = scanner.plainString();
-  // Go's decoder ignores line breaks (`base64` without -w0 inserts them). In JSON they are escaped,
-  // so they occur only here.
-  const text = plain ?? scanner.string().replace(/[\r\n]/g, '');
-  const bytes = decodeBase64(text);
-  if (bytes !== undefined) return bytes;
-  scanner.at = start;
-  throw scanner.error(`${label}: ${shorten(text)} is not base64`);
+function unexpected(label: string, expected: string, found: unknown): JsonError {
+  const kind = Array.isArray(found) ? 'a list' : isMapping(found) ? 'an object' : undefined;
+  return new JsonError(
+    `json: expected ${label} as ${expected}, found ${kind ?? (typeof found === 'string' ? shorten(found) : found)}`,
+  );
 }
 
 /**
@@ -193,14 +143,6 @@ function shorten(text: string): string {
   return JSON.stringify(text.length > 40 ? `${text.slice(0, 40)}…` : text);
 }
 
-/**
- * Decimal digits of the largest 64-bit value: longer numbers are out of range and need not be
- * computed.
- */
-const digitsMax = 20;
-
-const shape = /^(-?)(0|[1-9]\d*)(?:\.(\d+))?(?:[eE]([+-]?\d{1,9}))?$/;
-
 type IntegerKind = 'int32' | 'uint32' | 'int64' | 'uint64' | 'enum';
 
 const bounds: Readonly<Record<IntegerKind, readonly [bigint, bigint]>> = {
@@ -210,23 +152,3 @@ const bounds: Readonly<Record<IntegerKind, readonly [bigint, bigint]>> = {
   int64: [-(1n << 63n), (1n << 63n) - 1n],
   uint64: [0n, (1n << 64n) - 1n],
 };
-
-/**
- * The value of a number token, or why it is invalid for this kind. Exponents and fractions are allowed
- * if the value is an integer (protobuf.dev/programming-guides/json).
- */
-function parseInteger(text: string, kind: IntegerKind): bigint | 'not whole' | 'out of range' {
-  const match = shape.exec(text);
-  if (match === null) return 'not whole';
-  const [, sign = '', whole = '', fraction = '', exponent = '0'] = match;
-  const digits = (whole + fraction).replace(/^0+/, '');
-  if (digits === '') return 0n;
-  const scale = Number(exponent) - fraction.length;
-  const trailingZeros = digits.length - digits.replace(/(?<!0)0+$/, '').length;
-  if (scale < -trailingZeros) return 'not whole';
-  if (digits.length + scale > digitsMax) return 'out of range';
-  const magnitude = BigInt(scale < 0 ? digits.slice(0, scale) : digits + '0'.repeat(scale));
-  const value = sign === '-' ? -magnitude : magnitude;
-  const [low, high] = bounds[kind];
-  return value < low || value > high ? 'out of range' : value;
-}

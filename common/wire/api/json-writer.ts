@@ -5,7 +5,7 @@
 
 import { assert } from '../../runtime/assert.ts';
 import type { MessageField, MessageType } from '../protobuf/message-type.ts';
-import { jsonDepthMax } from './json-scanner.ts';
+import { jsonDepthMax } from './exact-json.ts';
 
 type Message = Readonly<Record<string, unknown>>;
 /** Appends the message to `out`. */

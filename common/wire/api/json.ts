@@ -1,16 +1,16 @@
 // Messages as JSON, in the same form as etcd's gateway reads and prints them. json-reader.ts and
 // json-writer.ts compile the mapping from the field tables of the generated messages;
-// json-scanner.ts knows JSON itself.
+// exact-json.ts knows JSON itself.
 
 import { isAscii, isUtf8 } from 'node:buffer';
 import type { Codec } from '../protobuf/codec.ts';
 import { isLong, itemsInField, type LongShape, longShapeOf, partItemsMax } from '../protobuf/long-messages.ts';
 import type { MessageType } from '../protobuf/message-type.ts';
+import { JsonError, parseExactJson } from './exact-json.ts';
 import { jsonReader } from './json-reader.ts';
-import { JsonError, JsonScanner } from './json-scanner.ts';
 import { jsonWriter } from './json-writer.ts';
 
-export { JsonError } from './json-scanner.ts';
+export { JsonError } from './exact-json.ts';
 
 /** The JSON form of a message type. */
 export interface JsonMapping<T> {
@@ -22,8 +22,8 @@ export interface JsonMapping<T> {
    */
   inPieces(message: T): Iterable<string> | undefined;
   /**
-   * Returns the message, with defaults for missing fields. Throws `JsonError` with position, field
-   * and reason.
+   * Returns the message, with defaults for missing fields. Throws `JsonError` with the field
+   * and the reason.
    */
   parse(text: string): T;
   /**
@@ -54,12 +54,7 @@ function makeMapping(type: MessageType<unknown>): JsonMapping<unknown> {
   const read = jsonReader(type);
   const write = jsonWriter(type);
   const shape = longShapeOf(type);
-  const parse = (text: string): unknown => {
-    const scanner = new JsonScanner(text);
-    const message = read(scanner);
-    scanner.finish();
-    return message;
-  };
+  const parse = (text: string): unknown => read(parseExactJson(text), 0);
   return {
     stringify: (message) => write('', message, 0),
     inPieces: (message) => (isLong(shape, message) ? jsonPieces(shape!, message) : undefined),

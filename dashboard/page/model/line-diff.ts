@@ -1,13 +1,14 @@
-// The lines that differ between two versions of a value: what is not part of their longest common
-// subsequence (Myers, "An O(ND) Difference Algorithm and Its Variations"). If very many differ, all
-// between the common start and the common end count as different.
+// The lines that differ between two versions of a value. If very many differ, all between the common start and
+// the common end count as different.
+
+import { diffArrays } from 'diff';
 
 export interface DiffLine {
   readonly kind: 'same' | 'added' | 'removed';
   readonly text: string;
 }
 
-/** The search below needs this many numbers squared. */
+/** The search takes this many steps squared. */
 const differentLinesMax = 1_200;
 
 export function lineDiff(before: string, after: string): readonly DiffLine[] {
@@ -31,31 +32,10 @@ function as(kind: DiffLine['kind'], lines: readonly string[]): DiffLine[] {
   return lines.map((text) => ({ kind, text }));
 }
 
-function middle(a: readonly string[], b: readonly string[], differencesMax: number): DiffLine[] {
-  // rounds[d][k + d]: how far into `a` a path with d differences gets, of which k more are removals.
-  const rounds: Int32Array[] = [];
-  const reach = (d: number, k: number): number => rounds[d]?.[k + d] ?? 0;
-  const isAdded = (d: number, k: number): boolean => k === -d || (k < d && reach(d - 1, k - 1) < reach(d - 1, k + 1));
-  const startOf = (d: number, k: number): number => (isAdded(d, k) ? reach(d - 1, k + 1) : reach(d - 1, k - 1) + 1);
-  const pathTo = (d: number, k: number): DiffLine[] => {
-    const start = startOf(d, k);
-    const same = as('same', a.slice(start, reach(d, k)));
-    if (d === 0) return same;
-    return isAdded(d, k)
-      ? pathTo(d - 1, k + 1).concat(as('added', [b[start - k - 1]!]), same)
-      : pathTo(d - 1, k - 1).concat(as('removed', [a[start - 1]!]), same);
-  };
-  for (let d = 0; d <= differencesMax; d++) {
-    const round = new Int32Array(2 * d + 1);
-    rounds.push(round);
-    for (let k = -d; k <= d; k += 2) {
-      let x = startOf(d, k);
-      while (x < a.length && a[x] === b[x - k]) x++;
-      round[k + d] = x;
-      if (x >= a.length && x - k >= b.length) return pathTo(d, k);
-    }
-  }
-  return [...as('removed', a), ...as('added', b)];
+function middle(a: string[], b: string[], maxEditLength: number): DiffLine[] {
+  const changes = diffArrays(a, b, { maxEditLength });
+  if (changes === undefined) return [...as('removed', a), ...as('added', b)];
+  return changes.flatMap(({ added, removed, value }) => as(added ? 'added' : removed ? 'removed' : 'same', value));
 }
 
 export interface ShownLine {

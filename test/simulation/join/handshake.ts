@@ -5,8 +5,7 @@ import { X509Certificate } from 'node:crypto';
 import { keyDigest } from '../../../access/trust/authority.ts';
 import { isIssuedTo } from '../../../common/tls/certificate-rules.ts';
 import { validityOf } from '../../../common/tls/validity.ts';
-import { extensionsOf, oid } from '../../../common/x509/certificate-fields.ts';
-import { readValues } from '../../../common/x509/der.ts';
+import { pathLengthOf } from '../../../common/x509/certificate-fields.ts';
 import { pemBlocks } from '../../../common/x509/pem-blocks.ts';
 
 export interface Verification {
@@ -39,8 +38,7 @@ export function forgetCertificates(): void {
 
 function parseBlock(block: string): Parsed {
   const certificate = new X509Certificate(block);
-  const constraints = extensionsOf(certificate).find(({ isOfType }) => isOfType(oid.basicConstraints));
-  const pathLengthMax = readValues(constraints!.value.content)[1]?.content[0] ?? Number.POSITIVE_INFINITY;
+  const pathLengthMax = pathLengthOf(certificate) ?? Number.POSITIVE_INFINITY;
   const { subject, issuer } = certificate;
   return { certificate, subject, issuer, ...validityOf(certificate), pathLengthMax, isSignedBy: new Map() };
 }

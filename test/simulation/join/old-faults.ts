@@ -32,7 +32,7 @@ export const oldFaults: Readonly<Record<string, OldFault>> = {
     rule: /rule 1/,
     seed: 8,
     edits: [
-      ['access/trust/authority', ' || limitsPaths(parsed)', ''],
+      ['access/trust/authority', ' || pathLengthOf(parsed) !== undefined', ''],
       ['access/trust/join-client', 'isUnverified(error) ?', 'false ?'],
       ['access/trust/authority', 'lineage.slice(0, start + 1)', 'lineage.slice(start, start + 1)'],
       ['test/simulation/join/faults', 'signerKey === undefined', 'true'],
