@@ -5,7 +5,7 @@
 // init process (docker run --init).
 
 import { constants } from 'node:os';
-import { processTable } from '../common/host/process-table.ts';
+import { processTable } from '../common/linux/processes.ts';
 
 /** Delay between SIGCHLD and reading the process table, and between two readings. */
 const lookAfterMs = 200;

@@ -4,10 +4,10 @@
 
 import { withoutJoinTokens } from '../access/trust/join-token.ts';
 import { givenValues, withoutLines, withoutValues } from '../common/config/rejected-values.ts';
+import { processMemory } from '../common/linux/process-memory.ts';
 import { silentLogger } from '../common/log.ts';
 import { returnFreeMemory } from '../common/runtime/process/free-memory.ts';
 import { keepTicksFast } from '../common/runtime/process/keep-ticks-fast.ts';
-import { processMemory } from '../common/runtime/process/process-memory.ts';
 import { realClock } from '../common/runtime/real-clock.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { systemRandom } from '../common/runtime/system-random.ts';

@@ -2,8 +2,8 @@
 // runs for as long as the machine does, and the code of all verbs would stay in its memory.
 
 import { loadOptions } from '../common/config/load-options.ts';
-import { kernelChanges } from '../common/host/kernel-changes.ts';
-import { netlinkChannels } from '../common/host/netlink.ts';
+import { kernelChanges } from '../common/linux/kernel-changes.ts';
+import { netlinkChannels } from '../common/linux/netlink.ts';
 import { stderrLogger } from '../common/log-lines.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { type RunningRole, StartError } from '../common/runtime/role.ts';

@@ -7,8 +7,8 @@ import type { JoinValues } from '../access/trust/join-options.ts';
 import type { RoleClientValues } from '../common/client/role-client.ts';
 import { clientOptions } from '../common/config/client-options.ts';
 import type { Environment } from '../common/config/environment.ts';
+import { directoryUser } from '../common/linux/directory-user.ts';
 import { attempt } from '../common/runtime/attempt.ts';
-import { directoryUser } from '../common/runtime/disk/directory-user.ts';
 import { StartError, UsageError } from '../common/runtime/role.ts';
 import { ownNodeName } from '../registry/records/names/node-name.ts';
 

@@ -3,8 +3,8 @@
 import { readFile } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { hardwareAddresses } from '../../common/host/host-network.ts';
+import { directoryUser } from '../../common/linux/directory-user.ts';
 import { dataHome } from '../../common/runtime/disk/data-home.ts';
-import { directoryUser } from '../../common/runtime/disk/directory-user.ts';
 import { makeDirectory, removeFile, replaceFiles } from '../../common/runtime/disk/durable-files.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
 import { StartError } from '../../common/runtime/role.ts';

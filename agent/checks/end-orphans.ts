@@ -4,8 +4,8 @@
 // the normal end of a check.
 
 import { readlinkSync } from 'node:fs';
-import { markedProcesses } from '../../common/host/marked-processes.ts';
-import { processEntry } from '../../common/host/process-table.ts';
+import { markedProcesses } from '../../common/linux/marked-processes.ts';
+import { processEntry } from '../../common/linux/processes.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
 
 /** Has the result of `ownProcess`. */

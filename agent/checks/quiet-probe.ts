@@ -3,9 +3,9 @@
 // system without such sockets, it is an ordinary TCP check.
 
 import { isIP, type LookupFunction } from 'node:net';
+import { loadCLibrary } from '../../common/linux/c-library.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { codeOf } from '../../common/runtime/error-text.ts';
-import { loadCLibrary } from '../../common/runtime/process/c-library.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { type OpenQuietSocket, quietSockets } from '../../registry/keeper/quiet-socket.ts';
 import { describeFailure, type Probe, probeFailure, probeResult } from './probe.ts';

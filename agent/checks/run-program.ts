@@ -5,7 +5,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { constants } from 'node:os';
-import { signalMarked } from '../../common/host/marked-processes.ts';
+import { signalMarked } from '../../common/linux/marked-processes.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { ownerVariable, ownProcess } from './end-orphans.ts';

@@ -1,7 +1,7 @@
 // Publishes the instance of `rollcall run` directly in the cluster, under a lease of its own. A
 // second start has the same key as the first, so it waits until its own process serves.
 
-import { shutdownProbe } from '../../common/host/shutdown-probe.ts';
+import { shutdownProbe } from '../../common/linux/systemd.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { Task } from '../../common/runtime/tasks/task.ts';

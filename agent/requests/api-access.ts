@@ -10,7 +10,7 @@ import { isForwarded, tokenIn, tokenRights } from '../../access/acl/operations-s
 import { type Need, Rights } from '../../access/acl/rights.ts';
 import { isLoopback } from '../../common/config/host-port.ts';
 import { hiddenSecret } from '../../common/consul/consul-api.ts';
-import { socketUser } from '../../common/host/socket-user.ts';
+import { socketUser } from '../../common/linux/socket-user.ts';
 import { peerUser } from '../../common/port/listener/kernel-tcp.ts';
 import type { AccessScope } from '../../common/port/serve/access-tokens.ts';
 import type { TokenSource } from '../../common/port/serve/token-source.ts';

@@ -1,6 +1,6 @@
 // Adapter: receives the signals that a wrapper passes on to its job.
 
-import { processEntry } from '../host/process-table.ts';
+import { processEntry } from '../linux/processes.ts';
 
 /** All signals that can be caught and that ask a process to do something; not SIGCHLD, SIGPIPE and job control. */
 const handedOn: readonly NodeJS.Signals[] = [

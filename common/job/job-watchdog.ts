@@ -2,7 +2,7 @@
 // wrapper has last given, also if the wrapper is paused or killed. DESIGN.md has the rules.
 
 import { uptime } from 'node:os';
-import { loadCLibrary } from '../runtime/process/c-library.ts';
+import { loadCLibrary } from '../linux/c-library.ts';
 import { realClock } from '../runtime/real-clock.ts';
 import { sleep } from '../runtime/wait.ts';
 import { Job, type JobStartError } from './job.ts';

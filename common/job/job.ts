@@ -4,7 +4,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import type { Mark } from '../host/marked-processes.ts';
+import type { Mark } from '../linux/marked-processes.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { polled, waitUntil } from '../runtime/wait.ts';
 import { adoptedTree, killWhenDue, type ProcessTree, signalEach } from './process-tree.ts';

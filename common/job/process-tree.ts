@@ -1,10 +1,10 @@
 // Adapter: decides which processes belong to a job, and ends them. DESIGN.md has the rules.
 
-import { type Mark, markedProcesses } from '../host/marked-processes.ts';
-import { type ProcessEntry, processTable } from '../host/process-table.ts';
+import { loadCLibrary } from '../linux/c-library.ts';
+import { type Mark, markedProcesses } from '../linux/marked-processes.ts';
+import { type ProcessEntry, processTable } from '../linux/processes.ts';
 import { attempt } from '../runtime/attempt.ts';
 import type { Clock } from '../runtime/clock.ts';
-import { loadCLibrary } from '../runtime/process/c-library.ts';
 import { sleep } from '../runtime/wait.ts';
 
 const setChildSubreaper = 36;

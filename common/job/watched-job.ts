@@ -4,7 +4,7 @@
 import { spawn } from 'node:child_process';
 import { uptime } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { processEntry } from '../host/process-table.ts';
+import { processEntry } from '../linux/processes.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { moduleBeside } from '../runtime/module-beside.ts';
 import type { JobCommand, JobExit } from './job.ts';

@@ -1,13 +1,13 @@
 // Receives and sends many datagrams with one system call each (recvmmsg(2), sendmmsg(2)). Node has
 // no such calls: node:dgram needs about 9 µs of processor time per query, these about 3 µs. They
-// come from the C library (common/runtime/process/c-library.ts); where there is none, udp-listener.ts works
+// come from the C library (common/linux/c-library.ts); where there is none, udp-listener.ts works
 // without them.
 
 import { closeSync } from 'node:fs';
 import { SocketAddress } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { addressOctets } from '../../common/host/address-octets.ts';
-import { freeBindOption } from '../../common/port/listener/free-bind.ts';
+import { type CLibrary, loadCLibrary } from '../../common/linux/c-library.ts';
 import {
   datagramCloseOnExec,
   inet,
@@ -15,8 +15,8 @@ import {
   socketCalls,
   socketLevel,
   socketName,
-} from '../../common/port/listener/socket-calls.ts';
-import { type CLibrary, loadCLibrary } from '../../common/runtime/process/c-library.ts';
+} from '../../common/linux/socket-calls.ts';
+import { freeBindOption } from '../../common/port/listener/free-bind.ts';
 import { ReusedBuffer } from './reused-buffer.ts';
 
 /**

@@ -5,9 +5,9 @@ import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import type { InterfaceAddresses } from '../../common/host/host-network.ts';
 import { guestBridge } from '../../common/host/host-network.ts';
-import { kernelChanges } from '../../common/host/kernel-changes.ts';
-import { netlinkChannels } from '../../common/host/netlink.ts';
 import { canonicalAddress, type Network, parseNetwork } from '../../common/host/network.ts';
+import { kernelChanges } from '../../common/linux/kernel-changes.ts';
+import { netlinkChannels } from '../../common/linux/netlink.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
 import { codeOf } from '../../common/runtime/error-text.ts';
 

@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { hostNetwork } from '../../common/host/host-network.ts';
 import { canonicalAddress } from '../../common/host/network.ts';
 import { runTool } from '../../common/host/run-tool.ts';
+import { readListeners } from '../../common/linux/sockets.ts';
 import { loadKernelTcp, peerUser } from '../../common/port/listener/kernel-tcp.ts';
 import { isMarkedHere, markName } from '../../common/port/listener/port-marks.ts';
 import type { Endpoint } from '../../registry/records/intentions/guard-records.ts';
@@ -15,7 +16,6 @@ import { type CallerSetting, distinct, type ResolvedCaller } from './callers.ts'
 import { readKernelId } from './guard-socket.ts';
 import type { IntentionsMachine } from './host-intentions.ts';
 import { RealInterfaces } from './real-interfaces.ts';
-import { readListeners } from './real-listeners.ts';
 
 /** The package runs the core node as this user. Its keeper probes instances. */
 const coreUser = 'rollcall-server';

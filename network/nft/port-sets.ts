@@ -1,7 +1,7 @@
 // Reads a set of ports from the kernel without starting `nft`, for the sets that the guard looks at every two seconds.
 // The numbers are those of linux/netfilter/nf_tables.h.
 
-import { attributesIn, NetlinkSocket, netlinkChannels, textAttribute } from '../../common/host/netlink.ts';
+import { attributesIn, NetlinkSocket, netlinkChannels, textAttribute } from '../../common/linux/netlink.ts';
 import { codeOf } from '../../common/runtime/error-text.ts';
 
 export interface ListedPort {

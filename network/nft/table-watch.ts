@@ -7,7 +7,7 @@ import {
   NetlinkSocket,
   netlinkChannels,
   textAttribute,
-} from '../../common/host/netlink.ts';
+} from '../../common/linux/netlink.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { monitorRules } from './nft.ts';

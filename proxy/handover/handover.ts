@@ -2,6 +2,7 @@
 // Joined connections move bytes again before any role starts, and get their place in the balancer
 // when the proxy has one. ../DESIGN.md has the rules.
 
+import { loadCLibrary } from '../../common/linux/c-library.ts';
 import type { Logger } from '../../common/log.ts';
 import { keepsSockets, openPassage, type Passage } from '../../common/port/listener/kept-sockets.ts';
 import { loadKernelTcp, resetDescriptor } from '../../common/port/listener/kernel-tcp.ts';
@@ -9,7 +10,6 @@ import type { Parcel } from '../../common/port/listener/parcel-queue.ts';
 import { assert } from '../../common/runtime/assert.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { loadCLibrary } from '../../common/runtime/process/c-library.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { TransientSet } from '../../common/runtime/transient-map.ts';
 import { Attempts } from '../attempts/attempts.ts';

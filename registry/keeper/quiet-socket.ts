@@ -4,8 +4,8 @@
 
 import { constants } from 'node:os';
 import { getSystemErrorName } from 'node:util';
-import { socketCalls, socketLevel, socketName, streamLikeNode } from '../../common/port/listener/socket-calls.ts';
-import type { CLibrary } from '../../common/runtime/process/c-library.ts';
+import type { CLibrary } from '../../common/linux/c-library.ts';
+import { socketCalls, socketLevel, socketName, streamLikeNode } from '../../common/linux/socket-calls.ts';
 import { probeSegmentBytes } from '../records/intentions/probe-segments.ts';
 
 export interface QuietSocket {

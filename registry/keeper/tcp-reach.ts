@@ -4,7 +4,7 @@
 
 import { connect, isIP, type Socket } from 'node:net';
 import { systemAddresses } from '../../common/host/system-lookup.ts';
-import { loadCLibrary } from '../../common/runtime/process/c-library.ts';
+import { loadCLibrary } from '../../common/linux/c-library.ts';
 import { testSegmentBytes } from '../records/intentions/probe-segments.ts';
 import { type OpenQuietSocket, type QuietSocket, quietSockets } from './quiet-socket.ts';
 

@@ -3,7 +3,7 @@
 // Its argument is a `CostOrder`. It prints, for each turn, the microseconds of a connection to each server.
 
 import { openSync } from 'node:fs';
-import { loadCLibrary } from '../../common/runtime/process/c-library.ts';
+import { loadCLibrary } from '../../common/linux/c-library.ts';
 
 export interface CostOrder {
   /** `pid` is a process in the namespace that has the address. */

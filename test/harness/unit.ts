@@ -4,9 +4,9 @@
 
 import { closeSync } from 'node:fs';
 import { join } from 'node:path';
-import { type UnixMessage, type UnixMessages, unixMessages } from '../../common/port/listener/unix-messages.ts';
+import { type CLibrary, loadCLibrary } from '../../common/linux/c-library.ts';
+import { type UnixMessage, type UnixMessages, unixMessages } from '../../common/linux/unix-messages.ts';
 import { codeOf } from '../../common/runtime/error-text.ts';
-import { type CLibrary, loadCLibrary } from '../../common/runtime/process/c-library.ts';
 import { type Running, type Scope, spawnProgram, temporaryDirectory } from './rollcall.ts';
 
 /** SOCK_DGRAM and SOCK_CLOEXEC. */

@@ -249,7 +249,7 @@ test('the mode log notes a check that resets its handshake, and neither mode not
   await echo(machine, [5432]);
   const from = (path) => `from '${new URL(`../../${path}.ts`, import.meta.url)}';`;
   const check = (source, segmentBytes) => {
-    const program = `import { quietSockets } ${from('registry/keeper/quiet-socket')} import { loadCLibrary } ${from('common/runtime/process/c-library')}
+    const program = `import { quietSockets } ${from('registry/keeper/quiet-socket')} import { loadCLibrary } ${from('common/linux/c-library')}
       const socket = quietSockets(await loadCLibrary(), ${segmentBytes})('${db.host}', 5432, '${source}'); socket.close()`;
     return neighbor.run([process.execPath, '--input-type=module', '-e', program]);
   };

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { markedProcesses, signalMarked } from '../../common/host/marked-processes.ts';
+import { markedProcesses, signalMarked } from '../../common/linux/marked-processes.ts';
 import { launchOf } from '../harness/own-network.ts';
 import type { Report } from './ava-events.ts';
 import type { Duration } from './table.ts';

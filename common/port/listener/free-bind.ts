@@ -6,9 +6,9 @@ import { closeSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import type { HostPort } from '../../config/host-port.ts';
 import { addressOctets } from '../../host/address-octets.ts';
+import { loadCLibrary } from '../../linux/c-library.ts';
+import { inet, inet6, socketCalls, socketLevel, socketName, streamLikeNode } from '../../linux/socket-calls.ts';
 import { codeOf } from '../../runtime/error-text.ts';
-import { loadCLibrary } from '../../runtime/process/c-library.ts';
-import { inet, inet6, socketCalls, socketLevel, socketName, streamLikeNode } from './socket-calls.ts';
 
 /** Level and name of IP_FREEBIND, which IPv6 sockets obey too. */
 export const freeBindOption = [0, 15] as const;

@@ -7,13 +7,13 @@
 import { closeSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { HostPort } from '../../config/host-port.ts';
+import { type CLibrary, loadCLibrary } from '../../linux/c-library.ts';
+import { openSocketStore, type SocketStore } from '../../linux/notify-socket.ts';
 import type { Logger } from '../../log.ts';
 import { messageOf } from '../../runtime/error-text.ts';
-import { type CLibrary, loadCLibrary } from '../../runtime/process/c-library.ts';
 import type { StopSignal } from '../../runtime/role.ts';
 import { loadKernelTcp, resetDescriptor } from './kernel-tcp.ts';
 import { type Parcel, ParcelQueue, receiveParcels } from './parcel-queue.ts';
-import { openSocketStore, type SocketStore } from './socket-store.ts';
 
 export interface SocketPlace extends HostPort {
   /** `mark`: the mark of the TCP port at this place (port-marks.ts). */

@@ -6,7 +6,7 @@ import { closeSync } from 'node:fs';
 import type { Server, Socket } from 'node:net';
 import { getSystemErrorName } from 'node:util';
 import type { HostPort } from '../../config/host-port.ts';
-import { type CLibrary, loadCLibrary } from '../../runtime/process/c-library.ts';
+import { type CLibrary, loadCLibrary } from '../../linux/c-library.ts';
 import { descriptorOf } from './socket-facts.ts';
 
 export interface LinkState {

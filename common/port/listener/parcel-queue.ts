@@ -8,10 +8,10 @@
 
 import { closeSync, readSync, writeFileSync } from 'node:fs';
 import * as v from 'valibot';
+import type { CLibrary } from '../../linux/c-library.ts';
+import { descriptorsMax, type UnixMessage, type UnixMessages, unixMessages } from '../../linux/unix-messages.ts';
 import { codeOf } from '../../runtime/error-text.ts';
 import { parseJson } from '../../runtime/json-in.ts';
-import type { CLibrary } from '../../runtime/process/c-library.ts';
-import { descriptorsMax, type UnixMessage, type UnixMessages, unixMessages } from './unix-messages.ts';
 
 export interface Parcel {
   /** JSON. */

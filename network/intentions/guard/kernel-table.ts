@@ -2,9 +2,9 @@
 // what its rules have noted.
 
 import * as v from 'valibot';
-import { kernelChanges } from '../../../common/host/kernel-changes.ts';
-import { netlinkChannels } from '../../../common/host/netlink.ts';
 import { canonicalAddress } from '../../../common/host/network.ts';
+import { kernelChanges } from '../../../common/linux/kernel-changes.ts';
+import { netlinkChannels } from '../../../common/linux/netlink.ts';
 import * as field from '../../../common/records/fields.ts';
 import { parseJson } from '../../../common/runtime/json-in.ts';
 import { type ListedTable, listSet, listTable, loadScript } from '../../nft/nft.ts';

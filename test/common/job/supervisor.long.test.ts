@@ -3,7 +3,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { processEntry } from '../../../common/host/process-table.ts';
+import { processEntry } from '../../../common/linux/processes.ts';
 import { attempt } from '../../../common/runtime/attempt.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { coreNode, hostNode } from '../../harness/joined-cluster.ts';

@@ -2,8 +2,8 @@
 
 import { type AddressInfo, createServer } from 'node:net';
 import test from 'ava';
+import { loadCLibrary } from '../../../common/linux/c-library.ts';
 import { loadKernelTcp } from '../../../common/port/listener/kernel-tcp.ts';
-import { loadCLibrary } from '../../../common/runtime/process/c-library.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { Vacancies } from '../../../proxy/balance/vacancies.ts';
 import { TcpRoute } from '../../../proxy/routes/tcp-route.ts';

@@ -3,9 +3,9 @@
 import { execFileSync } from 'node:child_process';
 import type { AddressInfo, Socket } from 'node:net';
 import test from 'ava';
+import { loadCLibrary } from '../../../common/linux/c-library.ts';
 import { createBurstServer } from '../../../common/port/listener/burst-server.ts';
 import { loadKernelTcp } from '../../../common/port/listener/kernel-tcp.ts';
-import { loadCLibrary } from '../../../common/runtime/process/c-library.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { BulkTurns } from '../../../proxy/sockets/bulk-turns.ts';
 import { eventually } from '../../harness/eventually.ts';

@@ -4,7 +4,7 @@
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import test, { type ExecutionContext } from 'ava';
-import { loadCLibrary } from '../../../common/runtime/process/c-library.ts';
+import { loadCLibrary } from '../../../common/linux/c-library.ts';
 import { quietSockets } from '../../../registry/keeper/quiet-socket.ts';
 import { type ProbeResult, plainProbe, probePort, tcpReach } from '../../../registry/keeper/tcp-reach.ts';
 import { eventually } from '../../harness/eventually.ts';

@@ -1,7 +1,7 @@
 // Generated conversations with pauses of minutes and hours, directly and through the proxy, on the
 // simulated clock. disturbed.integration.test.ts has lost packets and restarts.
 
-import { loadCLibrary } from '../../../common/runtime/process/c-library.ts';
+import { loadCLibrary } from '../../../common/linux/c-library.ts';
 import { testUnless } from '../../harness/tools.ts';
 import { disagreements, report } from './comparison.ts';
 import { generate, hours } from './generator.ts';

@@ -1,4 +1,4 @@
-import { directoryUser } from '../../../../common/runtime/disk/directory-user.ts';
+import { directoryUser } from '../../../../common/linux/directory-user.ts';
 import { missingIsolation } from '../../../harness/isolated-machine.ts';
 import { spawnProgram, temporaryDirectory } from '../../../harness/rollcall.ts';
 import { testUnless } from '../../../harness/tools.ts';

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import test from 'ava';
+import { loadCLibrary } from '../../../../common/linux/c-library.ts';
 import { silentLogger } from '../../../../common/log.ts';
-import { loadCLibrary } from '../../../../common/runtime/process/c-library.ts';
 import { returnFreeMemory } from '../../../../common/runtime/process/free-memory.ts';
 import { seededRandom } from '../../../../common/runtime/random.ts';
 import { SimulatedClock } from '../../../harness/simulated-clock.ts';
@@ -116,7 +116,7 @@ test('a light load that keeps leaving garbage gets at most one row of collection
 (hasLibrary ? test : test.skip)('V8 collects and shrinks its heap when it is asked to', (t) => {
   const program = `
     import { getHeapStatistics } from 'node:v8';
-    import { processMemory } from '${new URL('../../../../common/runtime/process/process-memory.ts', import.meta.url)}';
+    import { processMemory } from '${new URL('../../../../common/linux/process-memory.ts', import.meta.url)}';
     const size = () => getHeapStatistics().total_physical_size;
     globalThis.garbage = Array.from({ length: 1_000_000 }, (_, at) => ({ at }));
     gc();
@@ -133,7 +133,7 @@ test('a light load that keeps leaving garbage gets at most one row of collection
 
 (canTrim ? test : test.skip)('glibc returns the memory of freed buffers that lie between kept ones', (t) => {
   const program = `
-    import { processMemory } from '${new URL('../../../../common/runtime/process/process-memory.ts', import.meta.url)}';
+    import { processMemory } from '${new URL('../../../../common/linux/process-memory.ts', import.meta.url)}';
     await processMemory.trim();
     let buffers = Array.from({ length: 2_000 }, () => Buffer.alloc(50_000, 1));
     buffers = buffers.filter((_, index) => index % 10 === 9);

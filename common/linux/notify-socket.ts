@@ -3,7 +3,7 @@
 // message goes out with sendmsg(2).
 
 import { closeSync } from 'node:fs';
-import { type CLibrary, loadCLibrary } from '../../runtime/process/c-library.ts';
+import { type CLibrary, loadCLibrary } from './c-library.ts';
 import { datagramCloseOnExec, socketCalls, socketLevel } from './socket-calls.ts';
 import { unixMessages } from './unix-messages.ts';
 

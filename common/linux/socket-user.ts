@@ -2,7 +2,7 @@
 
 import { readdir, readFile, readlink } from 'node:fs/promises';
 import type { Socket } from 'node:net';
-import { plainAddress, socketTablePlace } from './address-octets.ts';
+import { plainAddress, socketTablePlace } from '../host/address-octets.ts';
 
 /**
  * Undefined if no other process of this machine has that end open. This process does not count, because it makes

@@ -1,7 +1,7 @@
 // Adapter: finds a process that works in a data directory. A running agent keeps files there open.
 
 import { readdirSync, readlinkSync, realpathSync, statSync } from 'node:fs';
-import { attempt } from '../attempt.ts';
+import { attempt } from '../runtime/attempt.ts';
 
 /** The id of another process that has a file below `directory` open, as far as this one may see. */
 export function directoryUser(directory: string): string | undefined {

@@ -1,9 +1,9 @@
 // The socket calls of the C library, with their addresses and constants, which are the same on x86-64
 // and arm64. Callers decide what a failure means.
 
-import { addressOctets } from '../../host/address-octets.ts';
-import { assert } from '../../runtime/assert.ts';
-import type { CLibrary } from '../../runtime/process/c-library.ts';
+import { addressOctets } from '../host/address-octets.ts';
+import { assert } from '../runtime/assert.ts';
+import type { CLibrary } from './c-library.ts';
 
 export const inet = 2;
 export const inet6 = 10;

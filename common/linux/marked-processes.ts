@@ -5,7 +5,7 @@
 
 import { readFileSync } from 'node:fs';
 import { attempt } from '../runtime/attempt.ts';
-import { processIds } from './process-table.ts';
+import { processIds } from './processes.ts';
 
 export interface Mark {
   readonly name: string;

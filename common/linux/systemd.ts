@@ -2,7 +2,7 @@
 // when somebody stops it.
 
 import { existsSync } from 'node:fs';
-import { runTool } from './run-tool.ts';
+import { runTool } from '../host/run-tool.ts';
 
 const argv = ['systemctl', 'show', '--property=SystemState', '--value'];
 const timeoutMs = 3_000;

@@ -4,7 +4,7 @@
 import { closeSync } from 'node:fs';
 import { constants } from 'node:os';
 import { getSystemErrorName } from 'node:util';
-import { type CLibrary, loadCLibrary } from '../runtime/process/c-library.ts';
+import { type CLibrary, loadCLibrary } from './c-library.ts';
 
 export interface NetlinkMessage {
   readonly type: number;

@@ -1,7 +1,7 @@
 // Messages on Unix sockets that carry file descriptors: sendmsg(2) and recvmsg(2) with SCM_RIGHTS
 // (unix(7)). Node passes descriptors only to its own children.
 
-import type { CLibrary } from '../../runtime/process/c-library.ts';
+import type { CLibrary } from './c-library.ts';
 
 export interface UnixMessage {
   readonly data: Buffer;

@@ -4,10 +4,10 @@
 
 import { existsSync } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { addressOfOctets, socketTablePlace } from '../../common/host/address-octets.ts';
-import { NetlinkSocket, netlinkChannels } from '../../common/host/netlink.ts';
-import { codeOf } from '../../common/runtime/error-text.ts';
-import type { Listener } from './listeners.ts';
+import type { Listener } from '../../network/intentions/listeners.ts';
+import { addressOfOctets, socketTablePlace } from '../host/address-octets.ts';
+import { codeOf } from '../runtime/error-text.ts';
+import { NetlinkSocket, netlinkChannels } from './netlink.ts';
 
 /** The states are those of a TCP socket that listens, and of a UDP socket without a peer. */
 const tables = [

@@ -6,9 +6,9 @@
 
 import { performance } from 'node:perf_hooks';
 import { promisify } from 'node:util';
-import { attempt } from '../attempt.ts';
+import { attempt } from '../runtime/attempt.ts';
+import type { ProcessMemory } from '../runtime/process/free-memory.ts';
 import { type CLibrary, loadCLibrary } from './c-library.ts';
-import type { ProcessMemory } from './free-memory.ts';
 
 /** The names that C++ compilers give these functions. */
 const currentIsolate = 'void *_ZN2v87Isolate10GetCurrentEv()';
