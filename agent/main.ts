@@ -15,7 +15,7 @@ import { isLoopback } from '../common/config/host-port.ts';
 import { hardwareAddresses, hostNetwork } from '../common/host/host-network.ts';
 import { lookUpHost } from '../common/host/look-up-host.ts';
 import { systemAddresses } from '../common/host/system-lookup.ts';
-import { readListeners } from '../common/linux/sockets.ts';
+import { socketsSeenBy } from '../common/linux/sockets.ts';
 import { shutdownProbe } from '../common/linux/systemd.ts';
 import { ownCertificateEndMs } from '../common/metrics/certificate-metrics.ts';
 import { memoryInUse } from '../common/metrics/process-metrics.ts';
@@ -28,6 +28,7 @@ import { readClientTls } from '../common/tls/client-tls.ts';
 import { productVersion } from '../common/version.ts';
 import type { PreparedRole } from '../network/host-parts.ts';
 import type { HostIntentions } from '../network/intentions/host-intentions.ts';
+import { readListeners } from '../network/intentions/real-machine.ts';
 import type { ProblemList } from '../registry/records/nodes/problem-list.ts';
 import { registerDiskMetrics, registerProbeMetrics } from './agent-metrics.ts';
 import { type AgentSettings, readSettings } from './agent-settings.ts';
@@ -47,7 +48,6 @@ import { ConsulFigures } from './monitoring/consul-figures.ts';
 import { type OpenedAgent, openAgent } from './open-agent.ts';
 import type { AgentValues } from './options.ts';
 import { watchListeners } from './publish/listener-watch.ts';
-import { udpPorts } from './publish/udp-ports.ts';
 import { healthReader } from './read-health.ts';
 import { RegistryReader } from './registry-reader.ts';
 import { type ApiParts, serveApi } from './serve-api.ts';
@@ -212,7 +212,7 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
     random,
     problems: setup.problems,
     tasks: setup.tasks,
-    udpPorts,
+    udpPorts: () => new Set(socketsSeenBy('self', 'udp').map(({ local }) => local.port)),
     waitsLimit: waitsLimit(setup.httpPlaces.length),
     descriptors: apiDescriptors(setup.httpPlaces.length),
     machine: { hostName: hostname(), process: ownProcess(), release: productVersion, home: data.home },

@@ -5,6 +5,7 @@
 // init process (docker run --init).
 
 import { constants } from 'node:os';
+import { loadCLibrary } from '../common/linux/c-library.ts';
 import { processTable } from '../common/linux/processes.ts';
 
 /** Delay between SIGCHLD and reading the process table, and between two readings. */
@@ -31,17 +32,8 @@ function endBySignals(): void {
 }
 
 async function reapOrphans(complain: (line: string) => void): Promise<void> {
-  let waitPid: WaitPid;
-  try {
-    const { default: koffi } = await import('koffi');
-    waitPid = koffi.load(null).func('int waitpid(int, void *, int)');
-  } catch (error) {
-    const reason = (error as Error).message.split('\n')[0];
-    complain(
-      `rollcall: cannot reap zombie processes: use an init as the first process (docker run --init) (${reason})`,
-    );
-    return;
-  }
+  const waitPid = (await loadCLibrary())?.call<WaitPid>('int waitpid(int, void *, int)');
+  if (waitPid === undefined) return complain('rollcall: cannot reap zombie processes: use an init (docker run --init)');
   let suspects: ReadonlySet<string> = new Set();
   let willLook = false;
   const look = (): void => {

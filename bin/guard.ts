@@ -5,7 +5,7 @@ import { resolve } from 'node:path';
 import { loadOptions } from '../common/config/load-options.ts';
 import { defineOptions, type OptionValues } from '../common/config/option.ts';
 import { flagsHelp } from '../common/config/option-text.ts';
-import { runTool } from '../common/host/run-tool.ts';
+import { requireSs } from '../common/linux/connections.ts';
 import { stderrLogger } from '../common/log-lines.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { type RunningRole, StartError, UsageError } from '../common/runtime/role.ts';
@@ -88,7 +88,7 @@ function fail(error: unknown): never {
 
 async function start(values: Values, sudoUser: string | undefined, environment: TaskEnvironment): Promise<RunningRole> {
   const { hostUser, socket: path } = values;
-  await runTool({ argv: ['ss', '--version'] });
+  await requireSs();
   const user = hostUser
     ? await userIdOf(hostUser)
     : ((await userIdOf('rollcall')) ?? Number(sudoUser ?? process.getuid!()));

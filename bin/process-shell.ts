@@ -6,6 +6,7 @@ import { writeFileSync, writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { constants } from 'node:os';
 import type { Writable } from 'node:stream';
+import { nameThisProcess } from '../common/linux/processes.ts';
 import { printableText } from '../common/printable-text.ts';
 import { attempt } from '../common/runtime/attempt.ts';
 import { maskUrls } from '../common/runtime/mask-urls.ts';
@@ -48,8 +49,7 @@ export const processShell: ProcessShell = {
  * `process.title` would replace the command line as well.
  */
 export function nameProcess(name: string): void {
-  // Without /proc, nobody can read the name either.
-  if (process.platform === 'linux') attempt(() => writeFileSync('/proc/self/comm', name));
+  nameThisProcess(name);
 }
 
 export function signalExitCode(signal: StopSignal): number {

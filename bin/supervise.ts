@@ -2,11 +2,11 @@
 // the second exits immediately. A role that fails by itself is stopped and becomes a StartError:
 // one line, exit code 1. A role that has finished its work (RoleOver) ends with 0.
 
+import { createNotifier, type Notifier } from '../common/linux/notify-socket.ts';
 import type { Logger } from '../common/log.ts';
 import { atMost, withDeadline } from '../common/runtime/at-most.ts';
 import type { Clock, Timer } from '../common/runtime/clock.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
-import { createNotifier, type Notifier } from '../common/runtime/process/notify.ts';
 import { RoleOver, type RunningRole, StartError, type StopSignal } from '../common/runtime/role.ts';
 import { type ProcessShell, signalExitCode } from './process-shell.ts';
 

@@ -252,7 +252,7 @@ const defaultThreadsMax = 4;
 /** Sockets can share a port only if datagram-batches.ts has bound them. */
 function threadsMaxOf({ workers }: DnsValues, canShare: boolean, log: Logger): number {
   if (canShare) return workers === 0 ? Math.min(availableParallelism(), defaultThreadsMax) : workers;
-  if (workers > 1) log.warn('--workers needs Linux and the package koffi: one thread answers all queries');
+  if (workers > 1) log.warn('--workers needs Linux: one thread answers all queries');
   return 1;
 }
 

@@ -173,6 +173,15 @@ test('only one file imports the RocksDB binding', (t) => {
   );
 });
 
+test('only common/linux reads processes, sockets and the state of systemd', (t) => {
+  const reads = /['`]\/proc(?!\/sys\/|\/self\/net\/dev)|\['ss'|'systemctl', 'show'|'\/run\/systemd\/system'|'koffi'\)/;
+  const readers = product.filter(({ path, text }) => !/^(common\/linux|deploy)\//.test(path) && reads.test(text));
+  t.deepEqual(
+    readers.map(({ path }) => path),
+    [],
+  );
+});
+
 test('only one file runs nft', (t) => {
   const runners = product.filter(({ text }) => /\['nft'|\('nft[ ']|exec nft /.test(text));
   t.deepEqual(
@@ -206,7 +215,6 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['common/runtime/disk/real-disk.ts', 'files'],
   ['common/runtime/real-clock.ts', 'the clock'],
   ['common/runtime/system-random.ts', 'randomness'],
-  ['common/runtime/process/notify.ts', 'systemd'],
   ['common/linux/c-library.ts', 'the C library'],
   ['common/linux/process-memory.ts', 'the memory of the process'],
   ['common/winston-log.ts', 'log files'],
@@ -235,6 +243,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['common/port/listener/parcel-queue.ts', 'sockets and a file in memory'],
   ['common/host/run-tool.ts', 'child processes'],
   ['common/linux/systemd.ts', 'systemd'],
+  ['common/linux/connections.ts', 'the connections of this machine'],
   ['common/linux/netlink.ts', 'netlink sockets'],
   ['network/virtual/network-tools.ts', 'links, routes and the ledgers'],
   ['network/intentions/real-interfaces.ts', 'the interfaces of this machine'],
@@ -306,7 +315,6 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['common/job/watched-job.ts', 'a child process'],
   ['agent/checks/end-orphans.ts', 'the process table'],
   ['agent/exec/listening-sockets.ts', 'the process table'],
-  ['agent/publish/udp-ports.ts', 'the table of sockets'],
   ['agent/checks/run-program.ts', 'a child process'],
   ['agent/exec/service-name.ts', 'package.json'],
   ['agent/listen.ts', 'a listening socket'],

@@ -3,9 +3,8 @@
 // variable in their environment. One that has closed its output is a daemon and goes on, as after
 // the normal end of a check.
 
-import { readlinkSync } from 'node:fs';
 import { markedProcesses } from '../../common/linux/marked-processes.ts';
-import { processEntry } from '../../common/linux/processes.ts';
+import { namespaceOf, openFilesOf, processEntry } from '../../common/linux/processes.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
 
 /** Has the result of `ownProcess`. */
@@ -49,14 +48,10 @@ function startOf(pid: number): string {
 }
 
 function namespace(): string {
-  return linkOf('/proc/self/ns/pid').replace(/\D/g, '');
+  return (namespaceOf('self', 'pid') ?? '').replace(/\D/g, '');
 }
 
 /** Node gives programs sockets for their output. */
 function writesToAgent(pid: number): boolean {
-  return [1, 2].some((descriptor) => linkOf(`/proc/${pid}/fd/${descriptor}`).startsWith('socket:'));
-}
-
-function linkOf(path: string): string {
-  return attempt(() => readlinkSync(path)) ?? '';
+  return openFilesOf(pid, [1, 2]).some((file) => file.startsWith('socket:'));
 }

@@ -2,8 +2,9 @@
 // systemd, a program. Passing if it runs, critical if it does not, and warning if that cannot be
 // found out, as in Consul.
 
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
+import { commandLine, processIds, processName } from '../../common/linux/processes.ts';
+import { runsSystemd, showUnits, unitStatesIn } from '../../common/linux/systemd.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { isShortage } from '../../common/runtime/error-text.ts';
 import { randomMark } from '../../common/runtime/random.ts';
@@ -11,8 +12,6 @@ import { type Probe, type ProbeResult, probeFailure, probeOutputBytesMax, probeR
 import { type ProgramEnd, runProgram } from './run-program.ts';
 import type { ScriptDependencies } from './script-probe.ts';
 
-/** sd_booted(3). */
-const systemdMark = '/run/systemd/system';
 /** Linux keeps only this many characters of the name of a process. */
 const processNameMax = 15;
 /**
@@ -23,14 +22,14 @@ const processesPerTurn = 50;
 
 export function osServiceProbe(name: string, { clock, env, random }: ScriptDependencies): Probe {
   /** The process that was found last, which saves most searches. */
-  let last: string | undefined;
+  let last: number | undefined;
   return async (signal) => {
     const run = (...command: string[]): Promise<ProgramEnd> => {
       const mark = randomMark(random) + randomMark(random);
       return runProgram({ command, env, mark, signal, clock, outputBytesMax: probeOutputBytesMax });
     };
-    if (existsSync(systemdMark)) {
-      const end = await run('systemctl', 'show', '--property=LoadState,ActiveState,SubState', '--', name);
+    if (runsSystemd()) {
+      const end = await run(...showUnits([name]));
       return isShortage(end.startError) ? probeFailure(name, end.startError) : unitResult(name, end);
     }
     let runs: boolean;
@@ -48,25 +47,26 @@ export function osServiceProbe(name: string, { clock, env, random }: ScriptDepen
 
 /** `ActiveState=active`, one property a line. */
 export function unitResult(name: string, { exitCode, output }: ProgramEnd): ProbeResult {
-  const properties = new Map(output.split('\n').map((line) => line.split('=', 2) as [string, string]));
-  const state = properties.get('ActiveState');
+  const properties = unitStatesIn(output)[0]!;
+  const state = properties.ActiveState;
   if (exitCode !== 0 || state === undefined) {
     return probeResult('warning', `cannot find out whether ${name} is running: ${output}`);
   }
-  if (properties.get('LoadState') === 'not-found') return probeResult('critical', `systemd has no unit ${name}`);
-  const text = `${name} is ${state} (${properties.get('SubState') ?? 'unknown'})`;
+  if (properties.LoadState === 'not-found') return probeResult('critical', `systemd has no unit ${name}`);
+  const text = `${name} is ${state} (${properties.SubState ?? 'unknown'})`;
   return probeResult(state === 'active' || state === 'reloading' ? 'passing' : 'critical', text);
 }
 
 /** Returns the id of a process that runs the program; looks at process `last` first. */
 async function findProcess(
   name: string,
-  last: string | undefined,
+  last: number | undefined,
   signal: AbortSignal,
   clock: Clock,
-): Promise<string | undefined> {
+): Promise<number | undefined> {
   if (last !== undefined && runsProgram(last, name)) return last;
-  const ids = readdirSync('/proc').filter((entry) => /^\d+$/.test(entry));
+  const ids = processIds();
+  if (ids.length === 0) throw new Error('the processes cannot be listed');
   while (ids.length > 0 && !signal.aborted) {
     const found = ids.splice(0, processesPerTurn).find((id) => runsProgram(id, name));
     if (found !== undefined) return found;
@@ -75,21 +75,10 @@ async function findProcess(
   return undefined;
 }
 
-export function runsProgram(id: string, name: string): boolean {
-  const short = readProcess(id, 'comm').trimEnd();
+export function runsProgram(id: number, name: string): boolean {
+  const short = processName(id);
   if (short !== name.slice(0, processNameMax)) return false;
   // Empty if the process has ended, but its parent has not looked yet.
-  const [program = ''] = readProcess(id, 'cmdline').split('\0');
+  const [program = ''] = commandLine(id);
   return name.length <= processNameMax ? program !== '' : basename(program) === name;
-}
-
-/** Empty if the process has ended in the meantime, or may not be read. */
-function readProcess(id: string, file: string): string {
-  try {
-    return readFileSync(`/proc/${id}/${file}`, 'utf8');
-  } catch (error) {
-    // Otherwise the program would seem to have ended.
-    if (isShortage(error)) throw error;
-    return '';
-  }
 }

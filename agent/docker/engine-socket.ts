@@ -1,10 +1,10 @@
 // Adapter: the API of a Docker or Podman engine on its Unix socket. Every response has a limit for
 // its size and time, because the engine may be slow, broken, or not an engine at all.
 
-import { readFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { HttpError } from '../../common/http/http-error.ts';
 import { type HttpResponse, sendRequest } from '../../common/http/send-request.ts';
+import { processFile } from '../../common/linux/processes.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { jsonIn } from '../../common/runtime/json-in.ts';
 import { isMapping } from '../../common/runtime/parsed-values.ts';
@@ -85,11 +85,7 @@ export function engineAt(socketPath: string, clock: Clock): Engine {
       }
       return follow(response, clock, { onEvent, onEnd });
     },
-    runsContainer: async (pid, id) => {
-      // A process that has ended has no such file.
-      const groups = await readFile(`/proc/${pid}/cgroup`, 'utf8').catch(() => undefined);
-      return groups?.includes(id) ?? false;
-    },
+    runsContainer: async (pid, id) => processFile(pid, 'cgroup').includes(id),
   };
 }
 

@@ -1,10 +1,7 @@
-// Adapter: finds the TCP ports on which a command and the processes that it has started listen.
-// Linux only: /proc has the listening sockets of a network namespace, and which process has which
-// socket.
+// Finds the TCP ports on which a command and the processes that it has started listen. Linux only.
 
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
-import { socketTablePlace } from '../../common/host/address-octets.ts';
-import { attempt } from '../../common/runtime/attempt.ts';
+import { commandLine, environmentOf, namespaceOf, openFilesOf } from '../../common/linux/processes.ts';
+import { socketStates, socketsSeenBy } from '../../common/linux/sockets.ts';
 
 export interface ListeningSocket {
   /** `0.0.0.0` and `::` mean all interfaces. */
@@ -14,18 +11,17 @@ export interface ListeningSocket {
   readonly isDebugger: boolean;
 }
 
-/** The state LISTEN in /proc/net/tcp. */
-const listenState = '0A';
-
 /** `pids`: the processes of the command. The first that still runs shows their network namespace. */
 export function listeningSockets(pids: readonly number[]): readonly ListeningSocket[] {
-  const byInode = socketsSeenBy(pids.find((pid) => attempt(() => readlinkSync(`/proc/${pid}/ns/net`))));
+  const running = pids.find((pid) => namespaceOf(pid, 'net'));
+  const all = running === undefined ? [] : socketsSeenBy(running, 'tcp', socketStates.listen);
+  const byInode = new Map(all.map(({ inode, local }) => [`socket:[${inode}]`, local]));
   const found: ListeningSocket[] = [];
   for (const owner of byInode.size === 0 ? [] : pids) {
-    const inodes = socketInodes(owner).filter((inode) => byInode.has(inode));
+    const inodes = [...new Set(openFilesOf(owner))].filter((inode) => byInode.has(inode));
     if (inodes.length === 0) continue;
-    const variables = wordsOf(owner, 'environ').filter((each) => /_OPTIONS=/.test(each));
-    const debuggers = debuggerPorts([wordsOf(owner, 'cmdline').join(' '), ...variables]);
+    const variables = environmentOf(owner).filter((each) => /_OPTIONS=/.test(each));
+    const debuggers = debuggerPorts([commandLine(owner).join(' '), ...variables]);
     for (const inode of inodes) {
       const place = byInode.get(inode)!;
       found.push({ ...place, isDebugger: debuggers.has(place.port) });
@@ -33,47 +29,6 @@ export function listeningSockets(pids: readonly number[]): readonly ListeningSoc
     }
   }
   return found;
-}
-
-/** The range from which the kernel takes ports for programs that ask for any. */
-export function anyPortRange(): readonly [from: number, to: number] {
-  const text = attempt(() => readFileSync('/proc/sys/net/ipv4/ip_local_port_range', 'utf8')) ?? '32768 60999';
-  const [from = 0, to = 0] = text.split(/\s+/).map(Number);
-  return [from, to];
-}
-
-type Place = Omit<ListeningSocket, 'isDebugger'>;
-
-/** All of its network namespace. */
-function socketsSeenBy(pid: number | undefined): Map<string, Place> {
-  return new Map(pid === undefined ? [] : [...readTable(pid, 'tcp'), ...readTable(pid, 'tcp6')]);
-}
-
-function readTable(pid: number, name: 'tcp' | 'tcp6'): readonly (readonly [inode: string, place: Place])[] {
-  return parseSocketTable(attempt(() => readFileSync(`/proc/${pid}/net/${name}`, 'utf8')) ?? '');
-}
-
-/** Returns the listening sockets in the format of /proc/net/tcp and tcp6. */
-export function parseSocketTable(text: string): readonly (readonly [inode: string, place: Place])[] {
-  return text
-    .split('\n')
-    .slice(1)
-    .flatMap((line) => {
-      const [, local = '', , state, , , , , , inode = ''] = line.trim().split(/\s+/);
-      return state === listenState ? [[inode, socketTablePlace(local)]] : [];
-    });
-}
-
-function socketInodes(pid: number): readonly string[] {
-  const directory = `/proc/${pid}/fd`;
-  const links = (attempt(() => readdirSync(directory)) ?? []).map((fd) =>
-    attempt(() => readlinkSync(`${directory}/${fd}`)),
-  );
-  return links.flatMap((link = '') => /^socket:\[(\d+)\]$/.exec(link)?.[1] ?? []);
-}
-
-function wordsOf(pid: number, file: 'cmdline' | 'environ'): readonly string[] {
-  return attempt(() => readFileSync(`/proc/${pid}/${file}`, 'utf8').split('\0')) ?? [];
 }
 
 /** The pattern counts only after the first occurrence of the word. */

@@ -92,7 +92,8 @@ export async function tryInstances(session: Session, facts: Facts, only?: Outcom
     if (protocol === 'udp') return { expected, untested: exempt.udp };
     if (started++ >= trialsMax.inAll) return { expected, untested: `only ${trialsMax.inAll} ports are tried` };
     const reach = await session.testPort(target, port, isStranger);
-    if (reach === 'withheld') return { expected, untested: 'without koffi, a guard would note a refused caller' };
+    if (reach === 'withheld')
+      return { expected, untested: 'only Linux can probe without a guard noting a refused caller' };
     if (reach === 'unknown') return { expected, untested: 'the probe has no result' };
     if (reach === 'dead' && isStandby && !isStranger) return { expected, untested: exempt.standby };
     const isDown = checks.some(({ id, status }) => status === 'critical' && id !== unguardedCheck.id);

@@ -10,6 +10,7 @@ import { readUserText } from '../../common/files/user-file.ts';
 import { parseSelector } from '../../common/host/address-selector.ts';
 import { runTool } from '../../common/host/run-tool.ts';
 import { directoryUser } from '../../common/linux/directory-user.ts';
+import { runsSystemd } from '../../common/linux/systemd.ts';
 import { printableLine } from '../../common/printable-text.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
@@ -94,7 +95,7 @@ async function stopUnits(variables: Readonly<Record<string, string>>): Promise<s
     .filter(existsSync);
   if (directories.length === 0) throw new Error(`no host keeps its data in ${packageData}; name it with --data-dir`);
   const argv = ['systemctl', 'stop', ...roles.map((role) => `rollcall-${role}.service`)];
-  if (existsSync('/run/systemd/system')) await runTool({ argv, timeoutMs: stopMs });
+  if (runsSystemd()) await runTool({ argv, timeoutMs: stopMs });
   return [...new Set(directories.map((path) => realpathSync(path)))];
 }
 

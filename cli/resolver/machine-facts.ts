@@ -5,6 +5,9 @@ import { access, readdir, readFile, readlink } from 'node:fs/promises';
 import { formatHostPort } from '../../common/config/host-port.ts';
 import { canonicalAddress } from '../../common/host/network.ts';
 import { runTool } from '../../common/host/run-tool.ts';
+import { readPort53 } from '../../common/linux/connections.ts';
+import { commandLine, processFile, processIds, processName } from '../../common/linux/processes.ts';
+import { runsSystemd, showUnits, unitStatesIn } from '../../common/linux/systemd.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
 import type { Machine, Resolved } from './machine.ts';
 import { type Files, partNames, parts } from './parts.ts';
@@ -27,8 +30,10 @@ const kubeletSettings = [
 const programDirectories = ['/usr/sbin', '/usr/bin', '/usr/local/sbin'];
 
 export async function readMachine(): Promise<Machine> {
-  const hasSystemd = existsSync('/run/systemd/system');
-  const { active, enabled } = hasSystemd ? await readUnits() : { active: [], enabled: [] };
+  const hasSystemd = runsSystemd();
+  const states = hasSystemd ? unitStatesIn(await runTool({ argv: showUnits(units) })) : [];
+  const active = units.filter((_, index) => states[index]?.ActiveState === 'active');
+  const enabled = units.filter((_, index) => states[index]?.UnitFileState === 'enabled');
   const dnsmasq = programDirectories.map((directory) => `${directory}/dnsmasq`).find(existsSync);
   return {
     hasSystemd,
@@ -41,7 +46,9 @@ export async function readMachine(): Promise<Machine> {
     nsswitch: (await textOf('/etc/nsswitch.conf')) ?? '',
     resolved: active.includes('systemd-resolved.service') ? await readResolved() : undefined,
     networkManager: active.includes('NetworkManager.service') ? await readNetworkManager() : undefined,
-    otherWriter: (await readProcesses(otherWriters))[0]?.name,
+    otherWriter: processIds()
+      .map(processName)
+      .find((name) => otherWriters.includes(name)),
     port53: hasSystemd ? await readPort53() : [],
     dnsmasq,
     dnsmasqSettings: await readDnsmasqSettings(),
@@ -55,13 +62,6 @@ export async function readMachine(): Promise<Machine> {
 export async function readFiles(): Promise<Files> {
   const entries = await Promise.all(partNames.map(async (name) => [name, await textOf(parts[name].path)]));
   return Object.fromEntries(entries.filter(([, text]) => text !== undefined));
-}
-
-async function readUnits(): Promise<Pick<Machine, 'active' | 'enabled'>> {
-  const shown = await runTool({ argv: ['systemctl', 'show', '--property=ActiveState,UnitFileState', ...units] });
-  const blocks = shown.split('\n\n');
-  const having = (line: string): string[] => units.filter((_, index) => blocks[index]?.split('\n').includes(line));
-  return { active: having('ActiveState=active'), enabled: having('UnitFileState=enabled') };
 }
 
 /** Undefined without D-Bus. The comparison after the change then finds what these settings would have prevented. */
@@ -108,13 +108,6 @@ async function readNetworkManager(): Promise<Machine['networkManager']> {
   return { mode, resolvConf: (await textOf('/run/NetworkManager/resolv.conf')) ?? '' };
 }
 
-async function readPort53(): Promise<string[]> {
-  const listed = await runTool({ argv: ['ss', '--no-header', '--udp', '--listening', '--numeric', 'sport = :53'] });
-  const sockets = listed.split(/\s+/).filter((word) => word.endsWith(':53'));
-  const hosts = sockets.map((word) => word.slice(0, -':53'.length).replace(/[[\]]|%lo$/g, ''));
-  return hosts.map((host) => (host === '0.0.0.0' ? '*' : host));
-}
-
 async function readDnsmasqSettings(): Promise<string> {
   const names = (await readdir('/etc/dnsmasq.d').catch(absent)) ?? [];
   const paths = ['/etc/dnsmasq.conf', ...names.map((name) => `/etc/dnsmasq.d/${name}`)];
@@ -129,31 +122,18 @@ function faultOf(dnsmasq: string): Promise<string | undefined> {
 }
 
 async function isLocked(): Promise<boolean> {
-  const isMounted = (await textOf('/proc/self/mounts'))?.includes(` ${resolvConf} `) === true;
+  const isMounted = processFile('self', 'mounts').includes(` ${resolvConf} `);
   return isMounted || (await access(resolvConf, constants.W_OK).catch(codeOf)) === 'EPERM';
-}
-
-interface Process {
-  readonly name: string;
-  readonly commandLine: string;
-}
-
-async function readProcesses(names: readonly string[]): Promise<Process[]> {
-  const found: Process[] = [];
-  for (const id of (await readdir('/proc').catch(absent)) ?? []) {
-    const name = /^\d+$/.test(id) ? (await textOf(`/proc/${id}/comm`))?.trim() : undefined;
-    if (name !== undefined && names.includes(name))
-      found.push({ name, commandLine: (await textOf(`/proc/${id}/cmdline`)) ?? '' });
-  }
-  return found;
 }
 
 /** Whether a kubelet runs or has run here, and has no resolv.conf of its own. */
 async function hasKubelet(): Promise<boolean> {
-  const commandLines = (await readProcesses(kubelets)).map(({ commandLine }) => commandLine);
+  const commandLines = processIds().flatMap((pid) =>
+    kubelets.includes(processName(pid)) ? commandLine(pid).join(' ') : [],
+  );
   if (commandLines.length === 0 && !existsSync('/var/lib/kubelet/pods')) return false;
   const settings = [...commandLines, ...(await Promise.all(kubeletSettings.map(textOf)))].join('\n');
-  const uncommented = settings.replaceAll('\0', ' ').replace(/^ *#.*/gm, '');
+  const uncommented = settings.replace(/^ *#.*/gm, '');
   const path = /(?:resolv-conf|resolvConf)[=: "']{1,4}([^\s"']+)/.exec(uncommented)?.[1];
   return path === undefined || path === resolvConf;
 }

@@ -2,9 +2,10 @@
 // user who may read them needs no flags. It looks where the package keeps its data, and at the core
 // nodes that this user runs in this network.
 
-import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readEnvironmentFile } from '../../common/files/environment-file.ts';
+import { namespaceOf, openFilesOf, ownerOf, type Pid, processIds, processName } from '../../common/linux/processes.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
 
 export const packageData = '/var/lib/rollcall';
@@ -51,20 +52,16 @@ function isSameCluster(one: MachineSettings, other: MachineSettings): boolean {
 
 /** Their data directories. The server of another user could collect what this one types. */
 function runningServers(): string[] {
-  const spaces = (pid: string): string => ['net', 'mnt'].map((kind) => readlinkSync(`/proc/${pid}/ns/${kind}`)).join();
-  const directoryOf = (pid: string): string[] => {
-    if (readFileSync(`/proc/${pid}/comm`, 'latin1') !== 'rollcall\n') return [];
-    if (statSync(`/proc/${pid}`).uid !== process.getuid?.() || spaces(pid) !== spaces('self')) return [];
-    for (const descriptor of readdirSync(`/proc/${pid}/fd`)) {
-      const [directory] = orNothing(
-        () => storeLock.exec(readlinkSync(`/proc/${pid}/fd/${descriptor}`))?.slice(1) ?? [],
-      );
-      if (directory !== undefined) return [directory];
-    }
-    return [];
-  };
-  const pids = orNothing(() => readdirSync('/proc')).filter((name) => /^\d+$/.test(name));
-  return pids.flatMap((pid) => orNothing(() => directoryOf(pid)));
+  const spaces = (pid: Pid): string => `${namespaceOf(pid, 'net')} ${namespaceOf(pid, 'mnt')}`;
+  return processIds()
+    .filter(
+      (pid) => processName(pid) === 'rollcall' && ownerOf(pid) === process.getuid?.() && spaces(pid) === spaces('self'),
+    )
+    .flatMap((pid) =>
+      openFilesOf(pid)
+        .flatMap((file) => storeLock.exec(file)?.[1] ?? [])
+        .slice(0, 1),
+    );
 }
 
 /** The file may be missing or closed to this user, and a process may end at any time. */

@@ -55,17 +55,6 @@ function groups(text: string): number[] {
   });
 }
 
-/** Reads one end of a socket in /proc/net/tcp and its like: `0100007F:1F90`. */
-export function socketTablePlace(text: string): { readonly address: string; readonly port: number } {
-  const [hex = '', port = ''] = text.split(':');
-  return { address: socketTableAddress(hex), port: Number.parseInt(port, 16) };
-}
-
-/** Each group of four octets is in reverse. */
-function socketTableAddress(hex: string): string {
-  return addressOfOctets((hex.match(/.{8}/g) ?? []).flatMap((word) => [...Buffer.from(word, 'hex')].reverse()));
-}
-
 /** The usual text of 4 or 16 octets. An IPv4 address that is mapped to IPv6 gets the text of IPv4. */
 export function addressOfOctets(octets: readonly number[]): string {
   if (octets.length === 4) return octets.join('.');

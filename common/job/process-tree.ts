@@ -20,7 +20,7 @@ export type ProcessTree = () => readonly number[];
 /** Returns the id of the first process of a job, as long as that runs. */
 type MainProcess = () => number | undefined;
 
-/** Makes this process the parent of all orphans of the job that it starts next. Without koffi, the mark must do. */
+/** Makes this process the parent of all orphans of the job that it starts next. */
 export async function adoptedTree(mark: Mark, main: MainProcess, clock: Clock): Promise<ProcessTree> {
   const library = await loadCLibrary();
   const prctl = library?.call<(...values: number[]) => number>('int prctl(int, long, long, long, long)');

@@ -1,8 +1,6 @@
-// The C library of this system, for calls that Node lacks. It comes by way of koffi, which is
-// optional. Callers write C structures as octets, with the sizes and constants of 64-bit Linux, so
-// it is undefined on any other system.
+// The C library, for calls that Node lacks. Callers write C structures as octets, with the sizes and constants of
+// 64-bit Linux, so it is undefined on any other system.
 
-import { endianness } from 'node:os';
 import { getSystemErrorName } from 'node:util';
 
 export interface CLibrary {
@@ -16,23 +14,19 @@ export interface CLibrary {
 }
 
 export async function loadCLibrary(): Promise<CLibrary | undefined> {
-  if (process.platform !== 'linux' || !['x64', 'arm64'].includes(process.arch) || endianness() !== 'LE') {
+  if (process.platform !== 'linux' || !['x64', 'arm64'].includes(process.arch)) {
     return undefined;
   }
-  try {
-    const { default: koffi } = await import('koffi');
-    const library = koffi.load(null);
-    return {
-      call: <T>(prototype: string) => library.func(prototype) as T,
-      addressOf: (buffer) => koffi.address(buffer),
-      errno: () => koffi.errno(),
-      check(call, result) {
-        if (result >= 0) return result;
-        const code = getSystemErrorName(-koffi.errno());
-        throw Object.assign(new Error(`${call} ${code}`), { code });
-      },
-    };
-  } catch {
-    return undefined;
-  }
+  const { default: koffi } = await import('koffi');
+  const library = koffi.load(null);
+  return {
+    call: <T>(prototype: string) => library.func(prototype) as T,
+    addressOf: (buffer) => koffi.address(buffer),
+    errno: () => koffi.errno(),
+    check(call, result) {
+      if (result >= 0) return result;
+      const code = getSystemErrorName(-koffi.errno());
+      throw Object.assign(new Error(`${call} ${code}`), { code });
+    },
+  };
 }

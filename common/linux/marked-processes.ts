@@ -3,9 +3,8 @@
 // has ended. Unlike a separate process group, it leaves the command on the user's terminal. Works
 // on Linux only; on other systems nothing is found.
 
-import { readFileSync } from 'node:fs';
 import { attempt } from '../runtime/attempt.ts';
-import { processIds } from './processes.ts';
+import { environmentOf, processIds } from './processes.ts';
 
 export interface Mark {
   readonly name: string;
@@ -21,17 +20,12 @@ export interface MarkedProcess {
 
 /** All processes that have the variable in their environment, except those of other users. */
 export function markedProcesses({ name, value }: Mark): readonly MarkedProcess[] {
-  const mark = Buffer.from(value === undefined ? `\0${name}=` : `\0${name}=${value}\0`);
-  const found: MarkedProcess[] = [];
-  for (const pid of processIds()) {
-    try {
-      const environment = Buffer.concat([Buffer.of(0), readFileSync(`/proc/${pid}/environ`)]);
-      if (environment.includes(mark)) found.push({ pid, environment: environment.toString().split('\0') });
-    } catch {
-      // The process has ended, or belongs to another user.
-    }
-  }
-  return found;
+  const isMark = (entry: string): boolean =>
+    value === undefined ? entry.startsWith(`${name}=`) : entry === `${name}=${value}`;
+  return processIds().flatMap((pid) => {
+    const environment = attempt(() => environmentOf(pid)) ?? [];
+    return environment.some(isMark) ? { pid, environment } : [];
+  });
 }
 
 /**

@@ -1,5 +1,5 @@
 // Adapter: a netlink(7) socket, over which the kernel lists its objects and reports their changes. That takes
-// microseconds, where a tool or a table in /proc takes milliseconds. It needs the C library, so each caller has a second way.
+// microseconds, where a tool or a table in /proc takes milliseconds.
 
 import { closeSync } from 'node:fs';
 import { constants } from 'node:os';
@@ -81,7 +81,7 @@ export class NetlinkSocket {
   readonly #fd: number;
   #isClosed = false;
 
-  /** Undefined without the C library, and if the system refuses. */
+  /** Undefined on other systems than Linux, and if the kernel refuses. */
   static async open({ groups, protocol }: NetlinkChannel): Promise<NetlinkSocket | undefined> {
     calls ??= loadCLibrary().then((library) => library && callsOf(library));
     const loaded = await calls;

@@ -1,8 +1,9 @@
-// The channel on which systemd stores sockets for the next process of a unit (the protocol of
-// sd_notify(3), FDSTORE=1). `systemd-notify` can pass descriptors only since version 254, so the
-// message goes out with sendmsg(2).
+// Adapter: the messages of sd_notify(3), with which a service tells systemd its state, and has it store sockets for the
+// next process of the unit. Node has no Unix datagram sockets, so they go out with sendmsg(2).
 
 import { closeSync } from 'node:fs';
+import type { Logger } from '../log.ts';
+import { messageOf } from '../runtime/error-text.ts';
 import { type CLibrary, loadCLibrary } from './c-library.ts';
 import { datagramCloseOnExec, socketCalls, socketLevel } from './socket-calls.ts';
 import { unixMessages } from './unix-messages.ts';
@@ -19,13 +20,13 @@ const unix = 1;
 const sendTimeout = 21;
 
 /** A message waits this long if systemd is busy; the role waits as well. */
-const sendMsMax = 200;
+const [storeMsMax, stateMsMax] = [200, 5_000];
 
-/** `path` is from $NOTIFY_SOCKET. Undefined without a C library to call. */
+/** `path` is from $NOTIFY_SOCKET. Undefined on other systems than Linux. */
 export async function openSocketStore(path: string): Promise<SocketStore | undefined> {
   const library = await loadCLibrary();
   if (library === undefined) return undefined;
-  const send = senderTo(path, library);
+  const send = senderTo(path, library, storeMsMax);
   return {
     // Without FDPOLL=0, systemd would close a socket that reports an error.
     add: (name, fd) => send(`FDSTORE=1\nFDPOLL=0\nFDNAME=${name}`, fd),
@@ -33,7 +34,7 @@ export async function openSocketStore(path: string): Promise<SocketStore | undef
   };
 }
 
-function senderTo(path: string, library: CLibrary): (text: string, fd?: number) => void {
+function senderTo(path: string, library: CLibrary, sendMsMax: number): (text: string, fd?: number) => void {
   const { check } = library;
   const messages = unixMessages(library);
   const { setOption, socket } = socketCalls(library);
@@ -52,5 +53,31 @@ function senderTo(path: string, library: CLibrary): (text: string, fd?: number) 
     } finally {
       closeSync(fd);
     }
+  };
+}
+
+export type NotifyState = 'READY=1' | 'STOPPING=1' | `EXTEND_TIMEOUT_USEC=${number}`;
+
+export interface Notifier {
+  /**
+   * Resolves when the message was delivered, or when that failed (which is logged, never thrown).
+   */
+  notify(state: NotifyState): Promise<void>;
+}
+
+export function createNotifier(env: Readonly<Record<string, string | undefined>>, log: Logger): Notifier {
+  const path = env.NOTIFY_SOCKET;
+  let hasWarned = false;
+  return {
+    async notify(state) {
+      try {
+        const library = path ? await loadCLibrary() : undefined;
+        if (library !== undefined) senderTo(path!, library, stateMsMax)(state);
+      } catch (error) {
+        if (!hasWarned)
+          log.warn('cannot report the state of this service to systemd', { state, error: messageOf(error) });
+        hasWarned = true;
+      }
+    },
   };
 }

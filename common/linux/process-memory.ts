@@ -1,4 +1,4 @@
-// Adapter: the memory of this process, for free-memory.ts. It needs koffi. Only glibc has malloc_trim(3).
+// Adapter: the memory of this process, for free-memory.ts. Only glibc has malloc_trim(3).
 //
 // From JavaScript, Node.js can only collect a heap in one pause, of a tenth of a second or more. So this uses
 // `v8::Isolate::MemoryPressureNotification` (v8-isolate.h), which Node.js exports for addons. The level

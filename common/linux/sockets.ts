@@ -1,80 +1,114 @@
-// Adapter: the sockets of this machine that wait for clients. Linux only; elsewhere, there are none.
-// To end a table in /proc, the kernel searches its hash table of connections, which takes milliseconds
-// even on an idle machine. So sock_diag(7) is asked first, which can select the state.
+// Adapter: the TCP and UDP sockets that the kernel has. Other systems than Linux show none.
 
-import { existsSync } from 'node:fs';
-import { open } from 'node:fs/promises';
-import type { Listener } from '../../network/intentions/listeners.ts';
-import { addressOfOctets, socketTablePlace } from '../host/address-octets.ts';
+import { readFileSync } from 'node:fs';
+import { addressOfOctets } from '../host/address-octets.ts';
+import { attempt } from '../runtime/attempt.ts';
 import { codeOf } from '../runtime/error-text.ts';
 import { NetlinkSocket, netlinkChannels } from './netlink.ts';
+import { type Pid, processFile } from './processes.ts';
 
-/** The states are those of a TCP socket that listens, and of a UDP socket without a peer. */
-const tables = [
-  { name: 'tcp', family: 2, protocol: 6, state: 10, isUdp: false },
-  { name: 'tcp6', family: 10, protocol: 6, state: 10, isUdp: false },
-  { name: 'udp', family: 2, protocol: 17, state: 7, isUdp: true },
-  { name: 'udp6', family: 10, protocol: 17, state: 7, isUdp: true },
+export interface SocketEnd {
+  readonly address: string;
+  readonly port: number;
+}
+
+export interface KernelSocket {
+  readonly local: SocketEnd;
+  readonly peer: SocketEnd;
+  readonly state: number;
+  readonly user: number;
+  /** 0 while no program has it: before it is accepted, and after it is closed. */
+  readonly inode: number;
+}
+
+/** Of linux/tcp_states.h. A UDP socket without a peer is `unconnected`. */
+export const socketStates = { established: 1, timeWait: 6, unconnected: 7, listen: 10 } as const;
+
+const protocols = { tcp: 6, udp: 17 } as const;
+type Protocol = keyof typeof protocols;
+const families = [
+  { family: 2, suffix: '', octets: 4 },
+  { family: 10, suffix: '6', octets: 16 },
 ] as const;
-type Table = (typeof tables)[number];
 
 /** SOCK_DIAG_BY_FAMILY, the size of `struct inet_diag_req_v2`, and offsets in `struct inet_diag_msg`. */
 const [byFamily, requestOctets] = [20, 56];
-const socketAt = { port: 4, address: 8, user: 64, inode: 68 } as const;
+const at = { state: 1, port: 4, peerPort: 6, address: 8, peerAddress: 24, user: 64, inode: 68 } as const;
 
 let netlink: Promise<NetlinkSocket | undefined> | undefined;
 /** The kernel lacks the module for these tables, and would try to load it at each request. */
-const withoutModule = new Set<Table>();
+const withoutModule = new Set<string>();
 
-/** In an order that depends only on the sockets. */
-export async function readListeners(ports: ReadonlySet<number>): Promise<Listener[]> {
+/**
+ * Those of this network namespace at these local ports, in one state or in any. sock_diag(7) selects the state in
+ * microseconds, while a table in /proc takes milliseconds even on an idle machine.
+ */
+export async function socketsAt(
+  protocol: Protocol,
+  ports: ReadonlySet<number>,
+  state?: number,
+): Promise<KernelSocket[]> {
   netlink ??= NetlinkSocket.open(netlinkChannels.sockets);
-  const [kernel, listeners] = [await netlink, [] as Listener[]];
-  for (const table of tables) {
-    const found = (kernel && askKernel(kernel, table, ports)) ?? (await readTable(table, ports));
-    // Several sockets may share a place.
-    const byPlace = new Map(found.map((it) => [`${it.address} ${it.port}`, it]));
-    listeners.push(...[...byPlace.keys()].sort().map((place) => byPlace.get(place)!));
-  }
-  return listeners;
+  const kernel = await netlink;
+  return families.flatMap(({ family, octets, suffix }) => {
+    const request = Buffer.alloc(requestOctets);
+    request.set([family, protocols[protocol]]);
+    request.writeInt32LE(state === undefined ? -1 : 1 << state, 4);
+    try {
+      const all = withoutModule.has(protocol + suffix) ? undefined : kernel?.dump(byFamily, request);
+      if (all) return all.filter((it) => ports.has(it.readUInt16BE(at.port))).map((it) => socketIn(it, octets));
+    } catch (error) {
+      if (codeOf(error) === 'ENOENT') withoutModule.add(protocol + suffix);
+    }
+    const all = parseSocketTable(processFile('self', `net/${protocol}${suffix}`));
+    return all.filter((it) => ports.has(it.local.port) && it.state === (state ?? it.state));
+  });
 }
 
-/** Undefined if that fails. */
-function askKernel(kernel: NetlinkSocket, table: Table, ports: ReadonlySet<number>): Listener[] | undefined {
-  if (withoutModule.has(table)) return undefined;
-  const request = Buffer.alloc(requestOctets);
-  request.set([table.family, table.protocol]);
-  request.writeUInt32LE(1 << table.state, 4);
-  try {
-    return kernel.dump(byFamily, request).flatMap((socket) => {
-      const port = socket.readUInt16BE(socketAt.port);
-      if (!ports.has(port)) return [];
-      const octets = socket.subarray(socketAt.address, socketAt.address + (table.name.endsWith('6') ? 16 : 4));
-      const [user, inode] = [socket.readUInt32LE(socketAt.user), socket.readUInt32LE(socketAt.inode)];
-      return listenerOf(table, { address: addressOfOctets([...octets]), port, user, inode });
+function socketIn(message: Buffer, octets: number): KernelSocket {
+  const end = (address: number, port: number): SocketEnd => ({
+    address: addressOfOctets([...message.subarray(address, address + octets)]),
+    port: message.readUInt16BE(port),
+  });
+  return {
+    local: end(at.address, at.port),
+    peer: end(at.peerAddress, at.peerPort),
+    state: message[at.state]!,
+    user: message.readUInt32LE(at.user),
+    inode: message.readUInt32LE(at.inode),
+  };
+}
+
+/** Those in the network namespace of a process, in one state or in any. None if the process has ended. */
+export function socketsSeenBy(pid: Pid, protocol: Protocol, state?: number): KernelSocket[] {
+  return families.flatMap(({ suffix }) => parseSocketTable(processFile(pid, `net/${protocol}${suffix}`), state));
+}
+
+/** The format of /proc/net/tcp and its like, in which an end is `0100007F:1F90`. */
+export function parseSocketTable(text: string, wanted?: number): KernelSocket[] {
+  const end = (field: string): SocketEnd => {
+    const [address = '', port] = field.split(':');
+    return { address: addressOfOctets([...Buffer.from(address, 'hex').swap32()]), port: Number(`0x${port}`) };
+  };
+  return text
+    .split('\n')
+    .slice(1)
+    .flatMap((line) => {
+      const [, local = '', peer = '', digits, , , , user, , inode] = line.trim().split(/\s+/);
+      const state = Number(`0x${digits}`);
+      if (inode === undefined || state !== (wanted ?? state)) return [];
+      return { local: end(local), peer: end(peer), state, user: Number(user), inode: Number(inode) };
     });
-  } catch (error) {
-    if (codeOf(error) === 'ENOENT') withoutModule.add(table);
-    return undefined;
-  }
 }
 
-async function readTable(table: Table, ports: ReadonlySet<number>): Promise<Listener[]> {
-  const [path, listeners] = [`/proc/self/net/${table.name}`, [] as Listener[]];
-  if (!existsSync(path)) return [];
-  await using file = await open(path);
-  for await (const line of file.readLines()) {
-    const [, local = '', , state, , , , user, , inode] = line.trim().split(/\s+/);
-    const [, digits] = local.split(':');
-    const isWaiting = Number(`0x${state}`) === table.state;
-    // The listeners come first, and a busy server has very many connections.
-    if (digits !== undefined && !isWaiting && !table.isUdp) break;
-    if (!isWaiting || !ports.has(Number(`0x${digits}`))) continue;
-    listeners.push(listenerOf(table, { ...socketTablePlace(local), user: Number(user), inode: Number(inode) }));
-  }
-  return listeners;
+/** The names of the abstract Unix sockets of this network namespace, without their `@`. */
+export function abstractSocketNames(): string[] {
+  return Array.from(processFile('self', 'net/unix', 'latin1').matchAll(/ @(.*)/g), ([, name]) => name!);
 }
 
-function listenerOf({ isUdp }: Table, { inode, ...socket }: Omit<Listener, 'isUdp'> & { inode: number }): Listener {
-  return { ...socket, isUdp, socket: socket.user === 0 ? inode : undefined };
+/** The range from which the kernel takes ports for programs that ask for any. */
+export function anyPortRange(): readonly [from: number, to: number] {
+  const text = attempt(() => readFileSync('/proc/sys/net/ipv4/ip_local_port_range', 'utf8')) ?? '32768 60999';
+  const [from = 0, to = 0] = text.split(/\s+/).map(Number);
+  return [from, to];
 }

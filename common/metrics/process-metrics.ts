@@ -3,9 +3,8 @@
 // event loop, and the release and certificates of the process. Reads from the operating system, so
 // only composition roots register them.
 
-import { readdirSync, readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { attempt } from '../runtime/attempt.ts';
+import { openFiles, openFilesMax } from '../linux/processes.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { productVersion } from '../version.ts';
 import { registerCertificateMetrics } from './certificate-metrics.ts';
@@ -87,16 +86,4 @@ function registerLoopDelay(registry: MetricsRegistry): () => void {
     },
   });
   return () => delay.disable();
-}
-
-/** Returns NaN if there is no /proc; Prometheus treats that as no value. */
-export function openFiles(): number {
-  // Reading the directory opens another file.
-  return attempt(() => readdirSync('/proc/self/fd').length - 1) ?? Number.NaN;
-}
-
-export function openFilesMax(): number {
-  const limits = attempt(() => readFileSync('/proc/self/limits', 'utf8')) ?? '';
-  const limit = /^Max open files\s+(\d+|unlimited)/m.exec(limits)?.[1];
-  return limit === 'unlimited' ? Number.POSITIVE_INFINITY : Number(limit);
 }

@@ -18,12 +18,12 @@ interface Manifest {
   readonly version: string;
   readonly license: string;
   readonly engines: object;
-  readonly optionalDependencies: Readonly<Record<string, string>>;
+  readonly dependencies: Readonly<Record<string, string>>;
 }
 
 export async function npmPackages(root: string, program: Program): Promise<NpmPackage[]> {
   const own = JSON.parse(await readFile(join(root, 'package.json'), 'utf8')) as Manifest;
-  const { version, license, engines, optionalDependencies } = own;
+  const { version, license, engines } = own;
   const stores = Object.fromEntries(platforms.map((platform) => [storePackageName(platform), version]));
   const launcher = await readFile(join(root, 'bin/rollcall'));
   const readme = await readFile(join(root, 'README.md'));
@@ -37,7 +37,8 @@ export async function npmPackages(root: string, program: Program): Promise<NpmPa
       type: 'module',
       bin: { rollcall: 'bin/rollcall' },
       engines,
-      optionalDependencies: { ...dependencies, koffi: optionalDependencies.koffi },
+      dependencies: { koffi: own.dependencies.koffi },
+      optionalDependencies: dependencies,
     };
     const files = packed(manifest)
       .file('package/bin/rollcall', launcher, 0o755)

@@ -1,11 +1,11 @@
 // Adapter: the Unix socket between a host and its guard. The host sends one line of JSON, and gets one
 // back. The owner and the mode of the socket decide who may be the host.
 
-import { existsSync, readlinkSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import * as v from 'valibot';
-import { attempt } from '../../common/runtime/attempt.ts';
+import { namespaceOf } from '../../common/linux/processes.ts';
 import { readBootId } from '../../common/runtime/disk/boot-id.ts';
 import { codeOf } from '../../common/runtime/error-text.ts';
 import { parseJson } from '../../common/runtime/json-in.ts';
@@ -23,7 +23,8 @@ export type GuardAnswer = GuardStatus | { readonly error: string };
 
 /** Names this boot and this network namespace. Empty on other systems than Linux. */
 export function readKernelId(): string {
-  return attempt(() => `${readBootId()} ${readlinkSync('/proc/self/ns/net')}`) ?? '';
+  const network = namespaceOf('self', 'net');
+  return network === undefined ? '' : `${readBootId()} ${network}`;
 }
 
 /** Each side sends its next message only after it has got one. */

@@ -6,8 +6,7 @@ import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hostNetwork } from '../../common/host/host-network.ts';
 import { canonicalAddress } from '../../common/host/network.ts';
-import { runTool } from '../../common/host/run-tool.ts';
-import { readListeners } from '../../common/linux/sockets.ts';
+import { abstractSocketNames, socketStates, socketsAt } from '../../common/linux/sockets.ts';
 import { loadKernelTcp, peerUser } from '../../common/port/listener/kernel-tcp.ts';
 import { isMarkedHere, markName } from '../../common/port/listener/port-marks.ts';
 import type { Endpoint } from '../../registry/records/intentions/guard-records.ts';
@@ -15,6 +14,7 @@ import { findAccount, userIdOf } from './accounts.ts';
 import { type CallerSetting, distinct, type ResolvedCaller } from './callers.ts';
 import { readKernelId } from './guard-socket.ts';
 import type { IntentionsMachine } from './host-intentions.ts';
+import type { Listener } from './listeners.ts';
 import { RealInterfaces } from './real-interfaces.ts';
 
 /** The package runs the core node as this user. Its keeper probes instances. */
@@ -55,11 +55,10 @@ export class RealMachine extends RealInterfaces implements IntentionsMachine {
     const socket = connect({ host, port }).on('error', () => {});
     try {
       await once(socket.resume().unref(), 'connect', { signal: AbortSignal.timeout(acceptPausesMs.at(-1)!) });
-      const argv = `ss --tcp --numeric --extended sport = :${port} and dport = :${socket.localPort}`.split(' ');
       for (const pauseMs of acceptPausesMs) {
-        // Until it is accepted, a connection has no inode. That of root has no `uid`.
-        const accepted = / (?:uid:(\d+) )?ino:[1-9]/.exec(await runTool({ argv }));
-        if (accepted !== null || socket.destroyed) return Number(accepted?.[1] ?? 0);
+        const ends = await socketsAt('tcp', new Set([port]));
+        const accepted = ends.find(({ inode, peer }) => peer.port === socket.localPort && inode !== 0);
+        if (accepted !== undefined || socket.destroyed) return accepted?.user ?? 0;
         await sleep(pauseMs, undefined, { ref: false });
       }
       return undefined;
@@ -79,9 +78,8 @@ export class RealMachine extends RealInterfaces implements IntentionsMachine {
   /** Any user can make the mark of a port, so only those of trusted users count. */
   async ownPlaces(): Promise<Endpoint[]> {
     await loadKernelTcp();
-    const sockets = await readFile('/proc/self/net/unix', 'latin1');
     const marks = distinct(
-      Array.from(sockets.matchAll(/@rollcall port ([\da-f.:]{1,45} \d{1,5}) /g), ([, place]) => place!),
+      abstractSocketNames().flatMap((name) => /^rollcall port ([\da-f.:]{1,45} \d{1,5}) /.exec(name)?.[1] ?? []),
     );
     const places: Endpoint[] = [];
     for (const [at, mark] of marks.entries()) {
@@ -142,4 +140,17 @@ export function callerResolver(settings: readonly CallerSetting[]): () => Promis
 async function localUsers(): Promise<Map<number, string>> {
   const lines = (await readFile('/etc/passwd', 'utf8').catch(() => '')).split('\n').map((line) => line.split(':'));
   return new Map(lines.flatMap(([name = '', , id]) => (id ? [[Number(id), name]] : [])));
+}
+
+/** In an order that depends only on the sockets. */
+export async function readListeners(ports: ReadonlySet<number>): Promise<Listener[]> {
+  const listeners: Listener[] = [];
+  for (const isUdp of [false, true]) {
+    const found = await socketsAt(isUdp ? 'udp' : 'tcp', ports, socketStates[isUdp ? 'unconnected' : 'listen']);
+    // Several sockets may share a place.
+    const byPlace = new Map(found.map((it) => [`${it.local.address} ${it.local.port}`, it]));
+    for (const { inode, local, user } of [...byPlace.keys()].sort().map((place) => byPlace.get(place)!))
+      listeners.push({ ...local, user, isUdp, socket: user === 0 ? inode : undefined });
+  }
+  return listeners;
 }

@@ -1,8 +1,4 @@
-// Adapter: the only file that runs `nft`. It reads, loads and watches tables, for virtual addresses and for
-// the guard. A table is named with its family: `ip rollcall`. Its owner decides what it must contain.
-
-import { spawn } from 'node:child_process';
-import { type Command, runTool, toolEnvironment } from '../../common/host/run-tool.ts';
+import { type Command, runTool } from '../../common/host/run-tool.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 
 export interface ListedTable {
@@ -73,25 +69,5 @@ export async function checkPrivilege(who: string): Promise<void> {
     throw messageOf(error).includes('not permitted')
       ? new Error(`${who} needs CAP_NET_ADMIN; run it with sudo`)
       : error;
-  });
-}
-
-/** For table-watch.ts. Rejects when the monitor has ended. */
-export function monitorRules(table: string, onChange: (isSeen: boolean) => void, signal: AbortSignal): Promise<never> {
-  return new Promise((_, reject) => {
-    // The end of its input ends the monitor, so it does not outlive a process that is killed.
-    const script = 'exec 3<&0; (read -r _ <&3; kill 0) & exec nft monitor rules';
-    const child = spawn('/bin/sh', ['-c', script], {
-      env: toolEnvironment(),
-      signal,
-      detached: true,
-      stdio: ['pipe', 'pipe', 'ignore'],
-    });
-    child.stdout.on('data', (chunk: Buffer) => {
-      if (chunk.includes(`${table} `)) onChange(true);
-      // The reload of a large firewall overflows the queue of events.
-      else if (chunk.includes('ERROR')) onChange(false);
-    });
-    child.on('error', reject).on('exit', () => reject(new Error('"nft monitor" has ended')));
   });
 }

@@ -18,19 +18,23 @@ const attributes = { table: 1, set: 2, elements: 3, element: 1, key: 1, value: 1
 
 let netlink: Promise<NetlinkSocket | undefined> | undefined;
 
-/** `table` is of the family `inet`. Empty if the kernel lacks the set. Undefined if only `nft` can tell. */
-export async function readPortSet(table: `inet ${string}`, name: string): Promise<ListedPort[] | undefined> {
+/** `table` is of the family `inet`. Empty if the kernel lacks the set. */
+export async function readPortSet(table: `inet ${string}`, name: string): Promise<ListedPort[]> {
   netlink ??= NetlinkSocket.open(netlinkChannels.firewall);
   const socket = await netlink;
+  if (socket === undefined) throw new Error('the kernel refuses a netlink socket');
   const names = [textAttribute(attributes.table, table.split(' ')[1]!), textAttribute(attributes.set, name)];
   try {
     return socket
-      ?.dump(getElements, Buffer.concat([inetHeader, ...names]))
+      .dump(getElements, Buffer.concat([inetHeader, ...names]))
       .flatMap((message) => attributesIn(message.subarray(inetHeader.length), attributes.elements))
       .flatMap((list) => attributesIn(list, attributes.element))
       .map(portOf);
   } catch (error) {
-    return codeOf(error) === 'ENOENT' ? [] : undefined;
+    if (codeOf(error) === 'ENOENT') return [];
+    // The firewall has changed during the listing.
+    if (codeOf(error) === 'EINTR') return readPortSet(table, name);
+    throw error;
   }
 }
 

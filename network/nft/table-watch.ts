@@ -1,4 +1,4 @@
-// Finds out at once when somebody changes a table: from the kernel's events, or without the C library from `nft monitor`.
+// Finds out at once when somebody changes a table, from the kernel's events.
 
 import { once } from 'node:events';
 import {
@@ -10,10 +10,7 @@ import {
 } from '../../common/linux/netlink.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
-import { monitorRules } from './nft.ts';
 
-/** `nft monitor` does not say when it begins to listen. It first reads the whole firewall. */
-const listensAfterMs = [500, 5_000] as const;
 const retry = { minMs: 50, maxMs: 2_000 } as const;
 
 /** In linux/netfilter/nf_tables.h, the types of messages up to NFT_MSG_DELRULE are about tables, chains and rules. */
@@ -40,15 +37,8 @@ export function tableWatch(environment: TaskEnvironment, table: string, onChange
     isPatient: true,
     async run() {
       const socket = await NetlinkSocket.open(netlinkChannels.firewallEvents);
-      if (socket !== undefined)
-        return follow(socket, { clock, table, onChange, signal: task.signal }).finally(() => socket.close());
-      // These outlast the monitor, so one that always ends at once leads to polling.
-      for (const ms of listensAfterMs) clock.after(ms, () => onChange(false));
-      const lasting = clock.after(listensAfterMs[1], () => {
-        task.worked();
-        task.resetPauses();
-      });
-      return monitorRules(table, onChange, task.signal).finally(() => lasting.cancel());
+      if (socket === undefined) throw new Error('the kernel refuses a netlink socket');
+      await follow(socket, { clock, table, onChange, signal: task.signal }).finally(() => socket.close());
     },
   });
   return task;

@@ -1,11 +1,9 @@
 // Adapter: gives a new table what the old one knew about open connections, so that they outlast a flush of
 // the tracked connections that follows a reload of the firewall. The sockets of the clients still have both ends.
 
-import { readdirSync, statSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
-import { socketTablePlace } from '../../common/host/address-octets.ts';
 import { runTool, words } from '../../common/host/run-tool.ts';
-import { attempt } from '../../common/runtime/attempt.ts';
+import { type Pid, threadsOfOtherNetworks } from '../../common/linux/processes.ts';
+import { socketStates, socketsSeenBy } from '../../common/linux/sockets.ts';
 import type { Endpoint } from '../../registry/records/intentions/guard-records.ts';
 import { loadScript } from '../nft/nft.ts';
 import type { Setup } from './machine-setup.ts';
@@ -13,8 +11,6 @@ import { type Ends, memoryScript, withoutMemory } from './ruleset.ts';
 
 /** Each takes a run of `conntrack`. */
 const deletionsMax = 500;
-/** TIME_WAIT and LISTEN. */
-const ignoredStates: readonly string[] = ['06', '0A'];
 
 export interface OpenSocket {
   readonly local: Endpoint;
@@ -23,10 +19,10 @@ export interface OpenSocket {
 
 /** For a table with the full rules. `nftVersion` is the output of `nft --version`. */
 export async function restoreTranslations(setup: Setup, nftVersion: string): Promise<void> {
-  const own = await socketsIn('self', setup);
+  const own = socketsIn('self', setup);
   if (own.length === 0) return;
   const hasContainers = own.some(({ peer }) => !setup.range.has(peer.address));
-  const others = hasContainers ? await socketsOfContainers(setup) : [];
+  const others = hasContainers ? threadsOfOtherNetworks().flatMap((id) => socketsIn(id, setup)) : [];
   const script = memoryScript(endsOf(setup, own, others), nftVersion);
   // A saved firewall may have brought back other values for the same keys.
   await loadScript(script).catch(() => loadScript(withoutMemory + script));
@@ -48,30 +44,11 @@ export function endsOf({ port, range }: Setup, own: readonly OpenSocket[], other
   return [...clients.values()].flatMap((found) => (found.length === 1 ? found : []));
 }
 
-/** The sockets with an end in the range, in the network namespace of a process. None if that has ended. */
-async function socketsIn(pid: string, { range }: Setup): Promise<OpenSocket[]> {
-  const read = (file: string): Promise<string> => readFile(`/proc/${pid}/net/${file}`, 'latin1').catch(() => '');
-  const sockets: OpenSocket[] = [];
-  const table = (await read('tcp')) + (await read('tcp6'));
-  for (const [, from, to, state] of table.matchAll(/: (\w+:\w+) (\w+:\w+) (\w+) /g)) {
-    if (ignoredStates.includes(state!)) continue;
-    const [local, peer] = [socketTablePlace(from!), socketTablePlace(to!)];
-    if (range.has(local.address) || range.has(peer.address)) sockets.push({ local, peer });
-  }
-  return sockets;
-}
-
-/** The threads of one network namespace share the inode of its table. */
-async function socketsOfContainers(setup: Setup): Promise<OpenSocket[]> {
-  const idsIn = (path: string): string[] => attempt(() => readdirSync(path).filter((name) => /^\d+$/.test(name))) ?? [];
-  const inodeOf = (id: string): number | undefined => attempt(() => statSync(`/proc/${id}/net/tcp`).ino);
-  const threads = idsIn('/proc').flatMap((pid) => idsIn(`/proc/${pid}/task`));
-  // The oldest thread of a namespace is the last to end.
-  const byNamespace = new Map(threads.reverse().map((id) => [inodeOf(id), id]));
-  for (const inode of [undefined, inodeOf('self')]) byNamespace.delete(inode);
-  const found: OpenSocket[][] = [];
-  for (const id of byNamespace.values()) found.push(await socketsIn(id, setup));
-  return found.flat();
+/** The connections with an end in the range, in the network namespace of a process. */
+function socketsIn(pid: Pid, { range }: Setup): OpenSocket[] {
+  return socketsSeenBy(pid, 'tcp')
+    .filter(({ state }) => state !== socketStates.listen && state !== socketStates.timeWait)
+    .filter(({ local, peer }) => range.has(local.address) || range.has(peer.address));
 }
 
 /**

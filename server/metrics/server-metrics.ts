@@ -2,8 +2,9 @@
 // plus those of the process and the disks. Calls and health checks are counted where they are
 // served.
 
+import { openFiles, openFilesMax } from '../../common/linux/processes.ts';
 import { exponentialBuckets, type Histogram, MetricsRegistry } from '../../common/metrics/metrics.ts';
-import { openFiles, openFilesMax, registerProcessMetrics } from '../../common/metrics/process-metrics.ts';
+import { registerProcessMetrics } from '../../common/metrics/process-metrics.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import { observeNode } from './node-metrics.ts';

@@ -14,7 +14,7 @@ import { readConsulRegistration } from '../../agent/definitions/consul-registrat
 import { readRegisteredCheck } from '../../agent/definitions/registered-check.ts';
 import { containerServices } from '../../agent/docker/container-services.ts';
 import { inspectedContainer } from '../../agent/docker/inspected-container.ts';
-import { debuggerPorts, parseSocketTable } from '../../agent/exec/listening-sockets.ts';
+import { debuggerPorts } from '../../agent/exec/listening-sockets.ts';
 import { readBody } from '../../agent/external/external-nodes.ts';
 import { readExternalRegistration, readExternalRemoval } from '../../agent/external/read-external.ts';
 import { readOperation } from '../../agent/external/txn-routes.ts';
@@ -25,6 +25,7 @@ import { readQuery } from '../../agent/requests/read-query.ts';
 import { parseFilter } from '../../common/consul/filter-expression.ts';
 import { FieldProblem, JsonFields } from '../../common/consul/json-fields.ts';
 import { FilterProblem } from '../../common/consul/linear-pattern.ts';
+import { parseSocketTable } from '../../common/linux/sockets.ts';
 import { JsonError, parseExactJson } from '../../common/wire/api/exact-json.ts';
 import { readStoredValue } from '../../registry/records/kv/kv-entry.ts';
 import { inspectResponse } from '../agent/docker/fake-engine.ts';

@@ -246,7 +246,7 @@ test('a change of the interfaces shows at the next look, also after looks withou
 
 test('the kernel and /proc name the same listeners', async (t) => {
   const machine = await IsolatedMachine.create(t);
-  const program = `import { readListeners } from '${new URL('../../common/linux/sockets.ts', import.meta.url)}';
+  const program = `import { readListeners } from '${new URL('../../network/intentions/real-machine.ts', import.meta.url)}';
     console.log(JSON.stringify(await readListeners(new Set([1000, 1001, 1002, 1003, 1004, 2999]))))`;
   const server = `const listen = (port, host) => new Promise((done) => net.createServer().listen(port, host, done));
     const bind = (type, ...place) => new Promise((done) => dgram.createSocket(type).bind(...place, done));

@@ -2,7 +2,7 @@
 // only to close them, and the port cannot make room for them. So a port counts as full while some
 // are left, also for files and outgoing connections.
 
-import { openFilesMax } from '../../metrics/process-metrics.ts';
+import { openFilesMax } from '../../linux/processes.ts';
 import { DescriptorPool } from '../../runtime/limits/descriptor-pool.ts';
 
 /** The share of the process's file descriptors that the connections of one port may use. */

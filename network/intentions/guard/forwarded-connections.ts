@@ -2,14 +2,11 @@
 // reach without the rights of root. An end that gets a SYN from its peer answers with an ACK (RFC 5961 section 4). The rules answer that
 // of the client with a reset, and the client then resets the server. A connection that the rules admit would survive.
 
-import { existsSync } from 'node:fs';
-import { open, readFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { hostNetwork } from '../../../common/host/host-network.ts';
 import { canonicalAddress } from '../../../common/host/network.ts';
-import { runTool } from '../../../common/host/run-tool.ts';
-import { codeOf } from '../../../common/runtime/error-text.ts';
+import { trackedLines } from '../../../common/linux/connections.ts';
 import type { Endpoint } from '../../../registry/records/intentions/guard-records.ts';
 import { loadScript } from '../../nft/nft.ts';
 import { deleteTable } from '../../nft/script.ts';
@@ -17,7 +14,6 @@ import { endpointText, type FirewallRule, type Plan } from '../plan.ts';
 import { ownAddressTest, Verdicts } from '../verdict.ts';
 import { outsideRefusals } from './outside-peers.ts';
 
-const trackedFile = '/proc/self/net/nf_conntrack';
 const table = 'inet rollcall_reset';
 /** Further connections end at their next packet, or at the next call. */
 const connectionsMax = 2_000;
@@ -105,16 +101,6 @@ async function provoke(all: readonly End[]): Promise<void> {
     for (const socket of sockets) socket.destroy();
     await replace('');
   }
-}
-
-/** Some kernels lack the file, and then need the program `conntrack`. */
-async function trackedLines(): Promise<AsyncIterable<string> | readonly string[] | undefined> {
-  if (existsSync(trackedFile)) return (await open(trackedFile)).readLines();
-  const forwards = !(await readFile('/proc/sys/net/ipv4/ip_forward', 'latin1')).startsWith('0');
-  return runTool({ argv: ['conntrack', '--dump', '--proto', 'tcp', '--state', 'ESTABLISHED'] }).then(
-    (output) => output.split('\n'),
-    (error: unknown) => (!forwards ? [] : codeOf(error) === 'ENOENT' ? undefined : Promise.reject(error)),
-  );
 }
 
 /** A line has `src=… dst=… sport=… dport=…` for the packets of the client, and then for those of the server. */

@@ -85,7 +85,7 @@ function isSame({ chains }: Ruleset, listed: ListedTable | undefined): boolean {
 export async function readDeniedPackets(doors: readonly FirewallRule[], withinMs: number): Promise<DeniedPacket[]> {
   const ageOf = ({ expires = 0 }: Element): number => Math.max(0, notedSeconds - expires - 1) * 1_000;
   const knocks: DeniedPacket[] = [];
-  const ages = new Map((await portsIn('knocked')).map((each) => [each.val, ageOf(each)]));
+  const ages = new Map((await readPortSet(table, 'knocked')).map((each) => [each.val, ageOf(each)]));
   const detours = doors.flatMap((door) => (door.detour?.machines.length ? { ...door, id: door.detour.id } : []));
   const outside = doors.flatMap((door) => (door.via ? { ...door, id: door.via.id } : []));
   for (const [door, same] of Map.groupBy([...doors, ...detours, ...outside], ({ id }) => id)) {
@@ -105,7 +105,7 @@ export async function readLeads(doors: readonly FirewallRule[], last?: Leads): P
   const ports =
     tokens.length === 0
       ? ''
-      : (await portsIn('led'))
+      : (await readPortSet(table, 'led'))
           .map(({ val }) => val)
           .sort()
           .join();
@@ -127,10 +127,6 @@ export async function readAnswered(): Promise<Set<string>> {
 
 function senderOf(value: Sender): Sender {
   return typeof value === 'number' ? value : (canonicalAddress(value) ?? value);
-}
-
-async function portsIn(name: string): Promise<Element[]> {
-  return (await readPortSet(table, name)) ?? elementsOf(name);
 }
 
 async function elementsOf(name: string): Promise<Element[]> {

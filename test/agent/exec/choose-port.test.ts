@@ -1,6 +1,7 @@
 import test from 'ava';
 import { candidatePorts, reachability } from '../../../agent/exec/choose-port.ts';
-import { debuggerPorts, parseSocketTable } from '../../../agent/exec/listening-sockets.ts';
+import { debuggerPorts } from '../../../agent/exec/listening-sockets.ts';
+import { parseSocketTable } from '../../../common/linux/sockets.ts';
 
 const anyPortRange = [32_768, 60_999] as const;
 
