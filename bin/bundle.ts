@@ -87,7 +87,7 @@ const privilegedOptions = {
   ...programOptions,
   entryPoints: [join(root, 'bin/privileged.ts')],
   splitting: false,
-  external: [...unbundled, ...Object.keys(lateLibraries)],
+  external: [...unbundled, '@humanwhocodes/momoa', ...Object.keys(lateLibraries)],
 } satisfies BuildOptions;
 
 export interface ProgramFile {

@@ -41,13 +41,13 @@ import { registerHealthMetrics } from '../registry/health-counter.ts';
 import { HostRegistry } from '../registry/host-registry.ts';
 import { failsCheck } from '../registry/keeper/repeat-check.ts';
 import { probePort } from '../registry/keeper/tcp-reach.ts';
+import { MemberAnnouncements } from '../registry/member-announcements.ts';
 import { withFormatGuard } from '../registry/records/format-guard.ts';
 import { registerRegistryMetrics } from '../registry/resolve/registry-metrics.ts';
 import { registerSiteMetrics } from '../registry/resolve/site-metrics.ts';
 import type { AccessTo } from '../registry/sites/site-access.ts';
 import { homeOf } from '../registry/sites/site-options.ts';
 import { registerVacancyMetric } from '../registry/usage/vacancy-metric.ts';
-import { MemberAnnouncements } from './member-announcements.ts';
 
 /** The second client gets the same announcements, and the first one checks them every minute. */
 const upstreamMembersMs = 3_600_000;

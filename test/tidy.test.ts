@@ -351,7 +351,8 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['dashboard/page/browser/sorting.ts', "the browser's timers"],
   ['dashboard/page/browser/user-first.ts', "the browser's clock and timers"],
 ]);
-const compositionRoots = /^(bin\/|deploy\/|(server|agent|proxy|dns|cli)\/main\.ts$|sync\/start-sync\.ts$|test\/)/;
+const compositionRoots =
+  /^(bin\/|host\/|deploy\/|(server|agent|proxy|dns|cli)\/main\.ts$|sync\/start-sync\.ts$|test\/)/;
 
 function outsideAdapters(): Source[] {
   return all.filter(({ path }) => !adapters.has(path) && !compositionRoots.test(path));
@@ -444,7 +445,6 @@ const networkRoots = [
   'agent/docker/docker-options.ts',
   'agent/run.ts',
   'agent/run-target.ts',
-  'host/start-parts.ts',
   'server/first-start.ts',
   'server/join/enter-cluster.ts',
   'server/join/joined-node.ts',

@@ -26,7 +26,7 @@ export interface MachineDisk {
   /** The hardware addresses of the machine, of which a copy of its disk has others. */
   macs?(): readonly string[];
   /** The id of another process that uses the data directory. */
-  otherUser?(dataDir: string): string | undefined;
+  otherUser?(dataDir: string): number | undefined;
 }
 
 export function machineDisk(environment: CredentialsEnvironment): MachineDisk {

@@ -8,7 +8,6 @@ import {
   namedPortsMax,
   namedProtocol,
   portNameCharsMax,
-  type StoredProtocol,
   storedProtocol,
 } from '../../registry/records/instances/named-ports.ts';
 import { dnsLabel, labelProblem } from '../../registry/records/names/dns-label.ts';
@@ -30,37 +29,33 @@ export interface Listening extends Pick<ServiceDefinition, 'namesTcp' | 'ports' 
   readonly port: number | undefined;
 }
 
-interface PortRules {
-  /** Names need not be DNS labels. */
-  readonly isLenient: boolean;
-  /** The fields say `tcp` although their author has named no protocol. */
-  readonly hasDefaultTcp: boolean;
-}
-
-/** `fields` and `path` are those of the service. */
+/**
+ * `fields` and `path` are those of the service. A port that names no protocol has the service's `protocol`.
+ * `isLenient`: names need not be DNS labels.
+ */
 export function readPorts(
   fields: DefinitionFields,
   path: FieldPath,
   reader: FieldReader,
-  { hasDefaultTcp, isLenient }: PortRules,
+  isLenient: boolean,
 ): Listening {
   const port = fields.port === undefined ? 0 : reader.integer(fields.port, [...path, 'port'], portRule);
   const common = readProtocol(fields.protocol, [...path, 'protocol'], reader);
-  const protocolOf = (named = common): StoredProtocol =>
-    storedProtocol(hasDefaultTcp && named === 'tcp' ? undefined : named);
-  if (fields.ports === undefined) return { port, ...protocolOf() };
-  const ports = reader.faultless(() => readList(fields.ports, [...path, 'ports'], reader, isLenient));
-  if (ports === undefined) return { port: undefined, ...protocolOf() };
-  const main = ports.find(({ isDefault }) => isDefault);
-  if (main === undefined) return { port, ...protocolOf() };
+  const ports =
+    fields.ports === undefined
+      ? []
+      : reader.faultless(() => readList(fields.ports, [...path, 'ports'], reader, isLenient));
+  const main = ports?.find(({ isDefault }) => isDefault);
+  if (ports === undefined || main === undefined) return { port: ports && port, ...storedProtocol(common) };
   // Clients that have read a service register it again with both.
   if (port !== undefined && port !== 0 && port !== main.port) {
     const advice = 'leave it out, or make them equal';
     reader.fail([...path, 'port'], `is ${port}, but the default port "${main.name}" is ${main.port}; ${advice}`);
   }
-  const ofMain = protocolOf(main.protocol);
+  const ofMain = storedProtocol(main.protocol ?? common);
+  // A stored port leaves out the protocol that the default port has too.
   const stored = ports
-    .map((each) => ({ ...each, ...protocolOf(each.protocol) }))
+    .map((each) => ({ ...each, ...storedProtocol(each.protocol ?? common) }))
     .map(({ protocol, ...each }) => (protocol === ofMain.protocol ? each : { ...each, protocol }));
   return { port: main.port, ...ofMain, ...namedPorts({ ports: stored }) };
 }

@@ -25,7 +25,7 @@ import { asPortCheck, impliedChecks } from './port-check.ts';
 import { readAccepted } from './read-accepted.ts';
 import { type CheckContext, readCheck, readTag } from './read-check.ts';
 import { readPorts } from './read-ports.ts';
-import { hasDefaultTcp, isRecoveredCheck } from './recovered-fields.ts';
+import { isRecoveredCheck, withoutDefaultTcp } from './recovered-fields.ts';
 import {
   type DefinitionDefaults,
   type DefinitionFields,
@@ -68,8 +68,7 @@ function readFaultless(
     fields[field] === undefined ? 1 : (reader.integer(fields[field], at(field), uint16) ?? 1);
   const readAnyName = lenient ? readLenientName : readName;
   const service = readAnyName(fields.service, at('service'), reader, serviceOctetsMax);
-  const portRules = { isLenient: lenient, hasDefaultTcp: hasDefaultTcp(value as DefinitionFields) };
-  const { port, ...listening } = readPorts(fields, path, reader, portRules);
+  const { port, ...listening } = readPorts(withoutDefaultTcp(fields, value as DefinitionFields), path, reader, lenient);
   const address = readAddress(fields.address, at('address'), reader);
   const id =
     fields.id === undefined

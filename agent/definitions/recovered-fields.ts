@@ -116,9 +116,15 @@ export function isRecoveredCheck(fields: DefinitionFields, { id }: { readonly id
   return id === checkIdOf(String(fields.id));
 }
 
-/** Whether a protocol `tcp` in these fields is only the default. */
-export function hasDefaultTcp(fields: DefinitionFields): boolean {
-  return isRecovered(fields) && fields[tcpMark] !== true;
+/** Removes each protocol `tcp` that nobody has named. `saved` is the whole definition, with its marks. */
+export function withoutDefaultTcp(fields: DefinitionFields, saved: DefinitionFields): DefinitionFields {
+  if (!isRecovered(saved) || saved[tcpMark] === true) return fields;
+  const named = (protocol = fields.protocol): unknown => (protocol === 'tcp' ? undefined : protocol);
+  if (!Array.isArray(fields.ports)) return { ...fields, protocol: named() };
+  const ports = fields.ports.map((port: unknown) =>
+    isMapping(port) ? { ...port, protocol: named(port.protocol) } : port,
+  );
+  return { ...fields, protocol: undefined, ports };
 }
 
 /** Whether the record that it was made from may have been that of a file or a container. */

@@ -85,7 +85,7 @@ export function engineAt(socketPath: string, clock: Clock): Engine {
       }
       return follow(response, clock, { onEvent, onEnd });
     },
-    runsContainer: async (pid, id) => processFile(pid, 'cgroup').includes(id),
+    runsContainer: async (pid, id) => processFile(pid, 'cgroup').includes(id) && id !== '',
   };
 }
 

@@ -1,8 +1,9 @@
 // The file of `consul kv export`: a JSON list of `{"key", "flags", "value"}`, with the value in base64. Pure.
 
 import { otherScope } from '../../common/consul/json-fields.ts';
-import { parseUserJson } from '../../common/files/json-document.ts';
+import { notJson } from '../../common/files/json-document.ts';
 import { decodeText } from '../../common/files/user-file.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
 import { isMapping } from '../../common/runtime/parsed-values.ts';
 import { formatSize } from '../../common/runtime/units.ts';
 import type { KvEntry } from '../../registry/records/kv/kv-entry.ts';
@@ -38,7 +39,7 @@ export function parseExport(bytes: Buffer, prefix: string): Import {
   if (bytes.length > importLimits.bytes)
     throw new Error(`more than ${formatSize(importLimits.bytes)}; import it in parts`);
   const text = decodeText(bytes);
-  const list = text.trimStart().startsWith('[') ? parseUserJson(text, withExactFlags) : undefined;
+  const list = text.trimStart().startsWith('[') ? parsed(text) : undefined;
   if (!Array.isArray(list)) throw new Error('expected a JSON list, as "kv export" writes it; name a file as @FILE');
   if (list.length > importLimits.keys) throw new Error(`more than ${importLimits.keys} keys; import it in parts`);
   const entries = new Map<string, Exported>();
@@ -93,7 +94,14 @@ function entryIn(
   return { key, flags, value };
 }
 
-/** A number would round flags above 2^53. */
-function withExactFlags(name: string, value: unknown, context?: { source?: string }): unknown {
-  return name.toLowerCase() === 'flags' && typeof value === 'number' ? context?.source : value;
+/** An export is too large for a tree with lines. The engine's own message may quote it. */
+function parsed(text: string): unknown {
+  // A number would round flags above 2^53.
+  const exactly = (name: string, value: unknown, context?: { source?: string }): unknown =>
+    name.toLowerCase() === 'flags' && typeof value === 'number' ? context?.source : value;
+  try {
+    return JSON.parse(text, exactly);
+  } catch (error) {
+    throw notJson(Number(/\(line (\d+) column \d+\)$/.exec(messageOf(error))?.[1]) || undefined);
+  }
 }

@@ -172,7 +172,10 @@ export function createClient(options: ClientOptions & { readonly dial: Dial }): 
   const upkeep =
     options.credentials &&
     options.loginPace &&
-    new TokenUpkeep({ ...options, show: (token) => showToMembers(pool.endpoints, token, poolOptions) });
+    new TokenUpkeep({
+      ...options,
+      show: (token) => showToMembers(pool.endpoints, token, poolOptions, (it) => guard.choice.isRefused(it)),
+    });
   const serviceOver = (over: EndpointPool, leader?: LeaderRoute): Service => {
     const calls = poolService({ pool: over, options, connectTimeoutMs, guard, leader, watches });
     const { credentials, clock, random } = options;
@@ -191,6 +194,7 @@ export function createClient(options: ClientOptions & { readonly dial: Dial }): 
   const leader: LeaderRoute | undefined =
     options.writesToLeader === true
       ? new LeaderRoute({
+          memberOf: (endpoint) => guard.memberOf(endpoint),
           pool,
           clock: options.clock,
           service: { status: (request, call) => service.status(request, call) },
@@ -231,7 +235,7 @@ export function createClient(options: ClientOptions & { readonly dial: Dial }): 
         error: error?.message,
       })),
     get clusterId() {
-      return guard.cluster?.id;
+      return guard.choice.cluster?.id;
     },
     forEndpoint(endpoint) {
       const address = parseEndpoint(endpoint, bareScheme);

@@ -62,6 +62,10 @@ export function tooManyKeys(line?: number, limits: SizeLimits = documentLimits):
   return new FileProblem(`has a mapping with more than ${limits.keysPerMapping} keys`, line);
 }
 
+export function tooManyItems(line: number): FileProblem {
+  return new FileProblem(`has a list with more than ${documentLimits.itemsPerList} entries`, line);
+}
+
 export function tooManyParts(line?: number, limits: SizeLimits = documentLimits): FileProblem {
   return new FileProblem(`has more than ${limits.parts} names and values`, line);
 }

@@ -2,7 +2,7 @@
 // because the library takes exponential time for nested merges, and forgets the lines.
 
 import { isUtf8 } from 'node:buffer';
-import type { ErrorCode, ParsedNode, YAMLMap } from 'yaml';
+import type { ErrorCode, ParsedNode, Tags, YAMLMap } from 'yaml';
 import { lateLibraries } from '../runtime/late-libraries.ts';
 import {
   type Budget,
@@ -12,6 +12,7 @@ import {
   type SizeLimits,
   type Tree,
   tooDeep,
+  tooManyItems,
   tooManyKeys,
   tooManyParts,
 } from './document-tree.ts';
@@ -20,6 +21,13 @@ import { FileProblem } from './file-problem.ts';
 const lexemesPerPart = 3;
 const standard = 'tag:yaml.org,2002:';
 const documentsMax = 10_000;
+
+/** What Python and Ruby write for plain text, lists and bytes. */
+const customTags: Tags = [
+  ...['unicode', 'str'].map((type) => ({ tag: `${standard}python/${type}`, resolve: (text: string) => text })),
+  { tag: `${standard}python/tuple`, collection: 'seq' },
+  { tag: '!binary', resolve: (text: string) => Buffer.from(text, 'base64') },
+];
 
 /** The library's own messages may quote the text. */
 const reasons: Partial<Record<ErrorCode, string>> = {
@@ -57,7 +65,7 @@ function documentsOf(text: string, limits: SizeLimits, budget: Budget): readonly
   const lineAt = (offset: number): number => lines.linePos(Math.max(0, offset)).line;
   // The library's test for repeated keys is quadratic. A `%YAML 1.1` line must not change types.
   const options = { uniqueKeys: false, schema: 'core', resolveKnownTags: true, merge: false, prettyErrors: false };
-  const parsed = yaml.parseAllDocuments(text, { ...options, lineCounter: lines });
+  const parsed = yaml.parseAllDocuments(text, { ...options, customTags, lineCounter: lines });
   if (parsed.length > documentsMax) throw new FileProblem(`has more than ${documentsMax} documents`);
   const documents: Document[] = [];
   // A stream without a document has its errors itself.
@@ -77,12 +85,13 @@ function documentsOf(text: string, limits: SizeLimits, budget: Budget): readonly
 /** Refuses a text before the parser spends memory on it: a dense megabyte would take 550. The lexer keeps nothing. */
 function weigh(text: string, limits: SizeLimits, budget: Budget): void {
   const yaml = lateLibraries.yaml();
-  let [line, scalars, brackets] = [1, 0, 0];
+  let [line, scalars, brackets, dashes] = [1, 0, 0, 0];
   for (const lexeme of new yaml.Lexer().lex(text)) {
     for (let at = lexeme.indexOf('\n'); at >= 0; at = lexeme.indexOf('\n', at + 1)) line++;
     if (lexeme === '[' || lexeme === '{') brackets++;
     if (lexeme === ']' || lexeme === '}') brackets--;
-    if (brackets > documentLimits.depth + 1) throw tooDeep(line);
+    dashes = lexeme === '-' || lexeme === '?' ? dashes + 1 : lexeme === ' ' ? dashes : 0;
+    if (brackets + dashes > documentLimits.depth + 1) throw tooDeep(line);
     if (lexeme === yaml.CST.SCALAR && ++scalars > limits.parts) throw tooManyParts(line, limits);
     budget.lexemes -= weightOf(lexeme);
     if (budget.lexemes < 0) throw new FileProblem('has too many names, values and brackets', line);
@@ -144,8 +153,7 @@ class TreeBuilder {
     if (depth > documentLimits.depth) throw tooDeep(line);
     const { isMap, isPair, isScalar, isSeq } = this.#yaml;
     const list = (items: readonly unknown[]): Tree => {
-      const { itemsPerList } = documentLimits;
-      if (items.length > itemsPerList) throw new FileProblem(`has a list with more than ${itemsPerList} entries`, line);
+      if (items.length > documentLimits.itemsPerList) throw tooManyItems(line);
       const itemOf = (item: unknown): Tree =>
         isPair(item)
           ? { line, fields: this.#fields([item as Pair], line, depth + 2) }

@@ -12,10 +12,10 @@ export const termsMax = 250;
 
 export const states = ['established', 'close-wait', 'fin-wait-1', 'fin-wait-2'].flatMap((state) => ['state', state]);
 
-export type Connection = Pick<KernelSocket, 'local' | 'peer' | 'user'>;
+export type TcpConnection = Pick<KernelSocket, 'local' | 'peer' | 'user'>;
 
 /** Those with one of these ports at either end. */
-export async function connectionsAt(ports: readonly number[]): Promise<Connection[]> {
+export async function connectionsAt(ports: readonly number[]): Promise<TcpConnection[]> {
   const lines = await runSs(
     '--extended',
     ports.map((port) => `sport = :${port} or dport = :${port}`),
@@ -47,7 +47,7 @@ async function runSs(flag: string, repeated: readonly string[]): Promise<string[
 }
 
 /** `ESTAB 0 0 10.0.0.1:5432 [::ffff:10.0.0.2]:40000 uid:1000 ino:4711`. Root has no `uid`. */
-function parseSocket(line: string): Connection | undefined {
+function parseSocket(line: string): TcpConnection | undefined {
   const words = line.trim().split(/\s+/);
   const [local, peer] = words.slice(3, 5).map((word) => {
     const colon = word.lastIndexOf(':');

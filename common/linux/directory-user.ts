@@ -5,7 +5,7 @@ import { attempt } from '../runtime/attempt.ts';
 import { openFilesOf, processIds } from './processes.ts';
 
 /** The id of another process that has a file below `directory` open, as far as this one may see. */
-export function directoryUser(directory: string): string | undefined {
+export function directoryUser(directory: string): number | undefined {
   const below = `${realpathSync(directory)}/`;
   const hasFileInside = (pid: number): boolean =>
     pid !== process.pid && openFilesOf(pid).some((it) => it.startsWith(below));

@@ -8,6 +8,7 @@ import loaders from './library-loaders.cts';
 export const lateLibraries = loaders as {
   dns2(): typeof import('dns2');
   http2(): typeof import('node:http2');
+  momoa(): typeof import('@humanwhocodes/momoa');
   re2js(): typeof import('re2js');
   ws(): typeof import('ws');
   yaml(): typeof import('yaml');

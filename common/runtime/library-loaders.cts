@@ -4,6 +4,7 @@
 module.exports = {
   dns2: () => require('dns2'),
   http2: () => require('node:http2'),
+  momoa: () => require('@humanwhocodes/momoa'),
   re2js: () => require('re2js'),
   ws: () => require('ws'),
   yaml: () => require('yaml'),

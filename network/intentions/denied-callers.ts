@@ -1,6 +1,7 @@
 // The refused callers that one host has seen within a day. A flood fills only the room of its own
 // service, and is then counted as one entry.
 
+import { assert } from '../../common/runtime/assert.ts';
 import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import { type DeniedCaller, deniedKeptMs } from '../../registry/records/intentions/guard-records.ts';
@@ -17,10 +18,10 @@ const coarseMs = 10 * 60_000;
 
 export class DeniedCallers {
   readonly #log: ThrottledLog;
+  /** By service, and then by `idOf`. */
   readonly #byService = new Map<string, Map<string, DeniedCaller>>();
-  /** By address, the latest container that has had it. */
-  readonly #arrivals = new Map<string, { readonly callers: readonly string[]; readonly atMs: number }>();
-  #containers: ReadonlySet<string> = new Set();
+  readonly #containers = new NewContainers();
+  /** The entries of all services. */
   #total = 0;
 
   constructor({ clock, log }: TaskEnvironment) {
@@ -33,62 +34,80 @@ export class DeniedCallers {
 
   /** With times that rarely change, for the disk. */
   get coarse(): DeniedCaller[] {
-    return this.all.map((sighting) => ({ ...sighting, lastMs: sighting.lastMs - (sighting.lastMs % coarseMs) }));
+    return this.all.map((denial) => ({ ...denial, lastMs: denial.lastMs - (denial.lastMs % coarseMs) }));
   }
 
-  /** A container is often faster than the plan that names it, and a job may be gone before anybody looks. */
   setContainers(containers: readonly GuardedContainer[], nowMs: number): void {
-    const textOf = ({ addresses, callers }: GuardedContainer): string => `${addresses} ${callers}`;
-    const arrived = containers.filter((container) => !this.#containers.has(textOf(container)));
-    this.#containers = new Set(containers.map(textOf));
-    if (this.#arrivals.size > arrivalsMax) this.#arrivals.clear();
-    for (const { addresses, callers } of arrived) {
-      for (const address of addresses) this.#arrivals.set(address, { callers, atMs: nowMs });
-    }
-    if (arrived.length > 0) for (const sighting of this.all) this.recall(sighting);
+    if (this.#containers.update(containers, nowMs)) this.restore(this.all);
   }
 
-  /** Logs it if it is news, and returns whether it is. */
-  add(sighting: DeniedCaller): boolean {
-    if (!this.recall(sighting)) return false;
-    const { kind, name, service, wasRefused, who } = sighting;
+  /** Takes over what an earlier process has saved or reported. */
+  restore(denials: readonly DeniedCaller[]): void {
+    for (const denial of denials) this.#store(denial);
+  }
+
+  /** Stores a denial that has just happened. Returns whether it is news, which is also logged. */
+  record(denial: DeniedCaller): boolean {
+    if (!this.#store(denial)) return false;
+    const { kind, name, service, wasRefused, who } = denial;
     const message = `an intention ${wasRefused ? 'refuses' : 'would refuse'} a caller`;
     this.#log.warn(message, { service, kind, caller: name || who || undefined });
     return true;
   }
 
-  /** Like `add`, without a line in the log. */
-  recall(given: DeniedCaller): boolean {
-    const seen = this.#byService.get(given.service) ?? new Map<string, DeniedCaller>();
-    this.#byService.set(given.service, seen);
-    const hasRoom = seen.has(idOf(given)) || seen.size < (this.#total < totalMax ? perServiceMax : perServiceMin);
-    const sighting: DeniedCaller = hasRoom
-      ? this.#attributed(given)
-      : { ...given, kind: 'overflow', who: '', name: '', callers: [] };
-    const known = seen.get(idOf(sighting));
-    if (known !== undefined && known.lastMs > sighting.lastMs) return false;
-    seen.set(idOf(sighting), sighting);
-    if (known === undefined) this.#total++;
-    return known?.wasRefused !== sighting.wasRefused;
-  }
-
   /** Forgets old entries, and those that no longer count. */
-  sweep(nowMs: number, counts: (service: string, sighting: DeniedCaller) => boolean): void {
+  sweep(nowMs: number, counts: (service: string, denial: DeniedCaller) => boolean): void {
     for (const [service, seen] of this.#byService) {
-      for (const [id, sighting] of seen) {
-        if (counts(service, sighting) && nowMs - sighting.lastMs < deniedKeptMs) continue;
+      for (const [id, denial] of seen) {
+        if (counts(service, denial) && nowMs - denial.lastMs < deniedKeptMs) continue;
         seen.delete(id);
         this.#total--;
       }
       if (seen.size === 0) this.#byService.delete(service);
     }
+    assert(this.#total === this.all.length, 'the total counts every entry');
   }
 
-  #attributed(sighting: DeniedCaller): DeniedCaller {
-    const arrival = sighting.callers.length === 0 ? this.#arrivals.get(sighting.who) : undefined;
-    return arrival && Math.abs(sighting.lastMs - arrival.atMs) <= arrivalMs
-      ? { ...sighting, callers: arrival.callers }
-      : sighting;
+  /** Returns whether the caller is new, or its verdict has changed. */
+  #store(given: DeniedCaller): boolean {
+    const seen = this.#byService.getOrInsert(given.service, new Map());
+    const hasRoom = seen.has(idOf(given)) || seen.size < (this.#total < totalMax ? perServiceMax : perServiceMin);
+    const denial: DeniedCaller = hasRoom
+      ? this.#containers.named(given)
+      : { ...given, kind: 'overflow', who: '', name: '', callers: [] };
+    const known = seen.get(idOf(denial));
+    if (known !== undefined && known.lastMs > denial.lastMs) return false;
+    seen.set(idOf(denial), denial);
+    if (known === undefined) this.#total++;
+    return known?.wasRefused !== denial.wasRefused;
+  }
+}
+
+/** A container is often faster than the plan that names it, and a job may be gone before anybody looks. */
+class NewContainers {
+  /** The addresses and callers of each container at the last `update`. */
+  #known: ReadonlySet<string> = new Set();
+  /** By address, the latest container that has had it. */
+  readonly #arrivals = new Map<string, { readonly callers: readonly string[]; readonly atMs: number }>();
+
+  /** Returns whether one has arrived. */
+  update(containers: readonly GuardedContainer[], nowMs: number): boolean {
+    const textOf = ({ addresses, callers }: GuardedContainer): string => `${addresses} ${callers}`;
+    const arrived = containers.filter((container) => !this.#known.has(textOf(container)));
+    this.#known = new Set(containers.map(textOf));
+    if (this.#arrivals.size > arrivalsMax) this.#arrivals.clear();
+    for (const { addresses, callers } of arrived) {
+      for (const address of addresses) this.#arrivals.set(address, { callers, atMs: nowMs });
+    }
+    return arrived.length > 0;
+  }
+
+  /** The denial with the callers of the container that has arrived at its address at about that time. */
+  named(denial: DeniedCaller): DeniedCaller {
+    const arrival = denial.callers.length === 0 ? this.#arrivals.get(denial.who) : undefined;
+    return arrival && Math.abs(denial.lastMs - arrival.atMs) <= arrivalMs
+      ? { ...denial, callers: arrival.callers }
+      : denial;
   }
 }
 

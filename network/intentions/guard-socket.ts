@@ -9,6 +9,7 @@ import { namespaceOf } from '../../common/linux/processes.ts';
 import { readBootId } from '../../common/runtime/disk/boot-id.ts';
 import { codeOf } from '../../common/runtime/error-text.ts';
 import { parseJson } from '../../common/runtime/json-in.ts';
+import { releaseRefusal } from '../../common/version.ts';
 import { type GuardStatus, guardStatusSchema, messageBytesMax, openMark, type Plan } from './plan.ts';
 
 const answerMsMax = 15_000;
@@ -89,6 +90,8 @@ export class GuardClient {
     if (done) throw Object.assign(new Error('it has ended'), { code: 'EPIPE' });
     const answer = parseJson(v.union([v.object({ error: v.string() }), guardStatusSchema]), value);
     if ('error' in answer) throw new Error(answer.error);
+    // Such a guard would ignore parts of the plan.
+    if (answer.knowsVia !== true) throw new Error(releaseRefusal(undefined));
     return answer;
   }
 }

@@ -75,14 +75,14 @@ export class GuardView {
   async apply(plan: Plan, result: Applied): Promise<readonly DeniedPacket[]> {
     const hasPlan = this.status?.digest === result.digest;
     // A confirmation must have all that the guard has seen until the intention arrived.
-    const knocks = hasPlan && result === this.applied ? [] : await this.ask(hasPlan ? undefined : plan);
+    const denials = hasPlan && result === this.applied ? [] : await this.ask(hasPlan ? undefined : plan);
     const digest = this.status?.digest;
     if (digest === result.digest) this.#setApplied(result);
     else if (digest === '') this.#setApplied(undefined);
     // A guard that rejects the plan may still have the one that it loaded at boot.
     else if (digest !== undefined && digest === this.applied?.digest)
       this.#setApplied({ ...this.applied, guarded: this.#options.reported.all, kernelId: result.kernelId });
-    return knocks;
+    return denials;
   }
 
   /** Call this when the applied plan is saved. The guard cannot close the denied connections of `blocked`. */

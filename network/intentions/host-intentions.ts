@@ -52,7 +52,7 @@ export class HostIntentions {
   readonly #options: HostIntentionsOptions;
   readonly #memory: HostMemory;
   readonly #knowledge: Knowledge;
-  readonly #sightings: DeniedCallers;
+  readonly #denied: DeniedCallers;
   readonly #records: OwnRecords;
   readonly #guard: Readonly<GuardView>;
   readonly #task: Task;
@@ -79,13 +79,13 @@ export class HostIntentions {
       { ...options, isReady, onChange: () => this.changed() },
       last?.knowledge ?? noKnowledge,
     );
-    this.#sightings = new DeniedCallers(options);
-    for (const sighting of last?.seen ?? []) this.#sightings.recall(sighting);
+    this.#denied = new DeniedCallers(options);
+    this.#denied.restore(last?.seen ?? []);
     this.#records = new OwnRecords({
       ...options,
       wanted: () => this.#wanted(),
       onFormer: ({ seen }) => {
-        for (const sighting of seen) this.#sightings.recall(sighting);
+        this.#denied.restore(seen);
       },
     });
     this.gate = new Gate({
@@ -174,14 +174,14 @@ export class HostIntentions {
     const { callers, callsVia = [], clock, registry } = this.#options;
     this.#readRegistry();
     const last = this.#planned;
-    const knocks = await this.#guard.ask();
+    const denials = await this.#guard.ask();
     const takesPart = this.#guard.state !== 'none' || callers.length + callsVia.length > 0 || this.#memory.exists;
     if (!takesPart && this.#knowledge.intentions.size === 0 && last === undefined) return pollMs;
     registry.read();
     const planned = await this.#currentPlan(last);
-    this.#noteRefusals(planned, [...knocks, ...(await this.#apply(planned))]);
+    this.#noteRefusals(planned, [...denials, ...(await this.#apply(planned))]);
     this.#report(planned, takesPart ? await this.#save() : undefined);
-    if (takesPart || this.#sightings.all.length > 0) this.#records.changed();
+    if (takesPart || this.#denied.all.length > 0) this.#records.changed();
     this.#task.rest(restMs);
     const dueAtMs = Math.min(this.#footing.overdueAtMs, this.reported.dueAtMs);
     return Math.max(0, Math.min(pollMs, dueAtMs - clock.monotonicMs()));
@@ -189,23 +189,20 @@ export class HostIntentions {
 
   /** The last plan, unless something that it was made from has changed. */
   async #currentPlan(last: Planned | undefined): Promise<Planned> {
-    const doubted = new Set(this.#sightings.all.flatMap(({ kind, service }) => (kind === 'user' ? service : [])));
+    const doubted = new Set(this.#denied.all.flatMap(({ kind, service }) => (kind === 'user' ? service : [])));
     const areNew = this.#guard.state !== 'none' && (await this.#knowledge.readListeners(this.#local!(), doubted));
     const isDue = areNew || this.#isOutdated || this.#options.clock.monotonicMs() >= this.reported.dueAtMs;
     return last === undefined || isDue || this.#knowledge.isOutdated(last.machine) ? this.#plan() : last;
   }
 
-  #noteRefusals(planned: Planned, knocks: readonly DeniedPacket[]): void {
-    for (const knock of knocks) {
-      const refused = refusedBy(planned, knock);
-      if (refused !== undefined) this.#see(refused, knock.ageMs);
+  #noteRefusals(planned: Planned, denials: readonly DeniedPacket[]): void {
+    for (const denial of denials) {
+      const refused = refusedBy(planned, denial);
+      if (refused !== undefined) this.#see(refused, denial.ageMs);
     }
     if (this.#version === undefined) return;
     const { intentions } = this.#knowledge;
-    this.#sightings.sweep(
-      this.#options.clock.wallMs(),
-      (_, it) => intentions.has(it.service) && !isServer(planned, it),
-    );
+    this.#denied.sweep(this.#options.clock.wallMs(), (_, it) => intentions.has(it.service) && !isServer(planned, it));
   }
 
   /** Resolves with the problem if it fails. */
@@ -213,7 +210,7 @@ export class HostIntentions {
     return this.#memory.save({
       knowledge: this.#knowledge.saved,
       applied: this.#guard.applied,
-      seen: this.#sightings.coarse,
+      seen: this.#denied.coarse,
     });
   }
 
@@ -256,7 +253,7 @@ export class HostIntentions {
       revision: saved.revision,
     };
     const doors = ruleMeanings(saved.services);
-    this.#sightings.setContainers(saved.containers, this.#options.clock.wallMs());
+    this.#denied.setContainers(saved.containers, this.#options.clock.wallMs());
     const logged = new Set(this.#planned?.obstacles.map((it) => JSON.stringify(it)));
     for (const { advice, caller, isIdle, text } of gathered.obstacles.filter((it) => !logged.has(JSON.stringify(it))))
       if (!isIdle) this.#options.log.warn(text, { caller, advice });
@@ -277,9 +274,9 @@ export class HostIntentions {
       this.reported.set(isCurrent ? result.guarded.filter((text) => this.#guard.inKernel?.guarded.includes(text)) : []);
       return [];
     }
-    const knocks = await this.#guard.apply(plan, result);
+    const denials = await this.#guard.apply(plan, result);
     this.#observe({ hasOwnPlan: this.#guard.hasOwnPlan });
-    return knocks;
+    return denials;
   }
 
   /** Saved knowledge may be older than the guard's plan, and would then undo a revocation or cut a new caller. */
@@ -293,7 +290,7 @@ export class HostIntentions {
     const { clock, machine } = this.#options;
     const name = refused.kind === 'user' ? machine.nameOfUser(Number(refused.who)) : '';
     const callers = callersOf(this.#planned!.machine.callers, refused);
-    return this.#sightings.add({ ...refused, name, callers, lastMs: Math.round(clock.wallMs() - ageMs) });
+    return this.#denied.record({ ...refused, name, callers, lastMs: Math.round(clock.wallMs() - ageMs) });
   }
 
   /** A host that does not know what its kernel has, from where it calls, or whose its name is, leaves its records as they are. */
@@ -308,7 +305,7 @@ export class HostIntentions {
     const { callers, published: addresses } = machine;
     return {
       records: recordsOf(machine, saved.containers, this.#guard.inKernel),
-      report: { guard: state, knowsTests: true, addresses, callers, obstacles, confirmed, seen: this.#sightings.all },
+      report: { guard: state, knowsTests: true, addresses, callers, obstacles, confirmed, seen: this.#denied.all },
     };
   }
 }

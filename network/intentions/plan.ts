@@ -125,13 +125,13 @@ export const guardStatusSchema = v.object({
   problem: field.optionalString,
   /** The ids of the doors that deny a connection which the kernel cannot close. */
   unclosed: field.omittable(v.array(v.number())),
-  /** Only hosts of 0.7.0 read it. */
+  /** Every guard since 0.7.0 says so. */
   knowsVia: field.omittable(v.boolean()),
   /** Those of the last hour. */
   leads: field.omittable(v.array(leadSchema)),
   /** What it cannot do on this machine. Unlike a problem, that does not keep the host from confirming intentions. */
   limitation: field.optionalString,
-  /** Those since the last status, and perhaps earlier ones. */
+  /** The denied packets and connections since the last status, and perhaps earlier ones. */
   knocks: v.array(deniedPacket),
 });
 export type GuardStatus = field.Value<typeof guardStatusSchema>;

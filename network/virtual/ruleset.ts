@@ -1,5 +1,10 @@
-// The nftables table of a set-up; DESIGN.md explains its rules. Operators save their firewall with
-// `nft list ruleset`, so use only what every nft from 0.9.8 on can print and read again. Pure.
+// The nftables table behind virtual addresses. Operators save their firewall with `nft list ruleset`, so use only what
+// every nft from 0.9.8 on can print and read again. Pure. The table has three groups of chains:
+//
+// - `basicChains` lead each TCP connection to the range to the proxy, which listens at the gateway address. They make
+//   the dialed address its source, so that the proxy knows which service is meant.
+// - `refusalChains` refuse a connection while its service has no instance.
+// - `recoveryChains` keep open connections alive when somebody flushes the kernel's connection tracking.
 
 import { createHash } from 'node:crypto';
 import type { Endpoint } from '../../registry/records/intentions/guard-records.ts';
@@ -10,9 +15,9 @@ export const table = 'ip rollcall';
 export const withoutTable: string = deleteTable(table);
 
 /** The keepalive of the proxy renews the entry of an open connection twice a minute. */
-const remembered = 'flags dynamic, timeout; timeout 2m;';
+const mapOptions = 'flags dynamic, timeout; timeout 2m;';
 /** The connections that the maps have noted in the last half minute. Their packets cost one lookup instead of four updates. */
-const lately = 'noted_lately';
+const recentSet = 'noted_lately';
 const connectionsMax = 65_536;
 /** These versions read the elements of all tables for any listing, so large maps would stall the guard. */
 const slowNft = { versions: /\bv(0\.|1\.0\.[01]\b)/, connectionsMax: 4_096 } as const;
@@ -58,8 +63,45 @@ function chain(name: string, hook: string | undefined, rules: readonly string[])
   return { rules, text: `  chain ${name} {\n${lines.map((line) => `    ${line}\n`).join('')}  }\n` };
 }
 
-/** Refuses a connection to an address that has a sign (`signAddressOf`). `socket` looks only at the packet. */
-function signRules({ port, range: { gateway } }: Setup): Part[] {
+function basicChains({ interfaces, port, range, users }: Setup): Part[] {
+  const { gateway } = range;
+  const redirect = `ip daddr ${range} meta l4proto tcp dnat to ${gateway}:${port}`;
+  const answers = `ip saddr ${gateway} tcp sport ${port} tcp flags & (syn | ack) == syn | ack`;
+  // Only these users may be the proxy.
+  const ofOtherUsers =
+    users.length === 0 ? [] : [`${answers} meta skuid { ${users.join(', ')} } accept`, `${answers} drop`];
+  return [
+    chain('programs', 'nat hook output priority -110', [redirect]),
+    chain(
+      'containers',
+      'nat hook prerouting priority -110',
+      interfaces.map((name) => `iifname "${name}" ${redirect}`),
+    ),
+    chain('sources', 'nat hook postrouting priority 90', [
+      `oifname "lo" ip daddr ${gateway} tcp dport ${port} snat to ct original ip daddr`,
+    ]),
+    chain('output', 'filter hook output priority -10', [
+      ...ofOtherUsers,
+      `ip daddr ${range} meta l4proto != tcp reject`,
+      // The kernel never translates a connection that began while the rules were missing.
+      `ip daddr ${range} ip daddr != ${gateway} tcp flags & (syn | ack) == syn reject with tcp reset`,
+    ]),
+    chain('input', 'filter hook input priority -10', [
+      // A program that listens on all addresses of the machine is not the proxy.
+      `ip daddr ${gateway} tcp flags & syn == syn socket wildcard 1 reject with tcp reset`,
+      `ip daddr ${gateway} ct status snat,dnat accept`,
+      `ip daddr ${gateway} iifname != "lo" meta l4proto tcp reject with tcp reset`,
+      `ip daddr ${gateway} iifname != "lo" drop`,
+    ]),
+    chain('forward', 'filter hook forward priority -10', [`ip daddr ${range} reject`]),
+  ];
+}
+
+/**
+ * The host may not change rules, so it marks an address as closed by listening at its counterpart in 127.0.0.0/8
+ * (`signAddressOf`). The chain gives the packet that address, and refuses it if `socket` finds a listener there.
+ */
+function refusalChains({ port, range: { gateway } }: Setup): Part[] {
   return [
     chain('sign', undefined, [
       'ip daddr set ct original ip daddr & 0.255.255.255 | 127.0.0.0',
@@ -74,26 +116,26 @@ function signRules({ port, range: { gateway } }: Setup): Part[] {
 }
 
 /** Remembers both ends of each connection, so that a packet of the proxy can restore a translation that was flushed. */
-function memoryRules({ port, range: { gateway } }: Setup, size: number): Part[] {
+function recoveryChains({ port, range: { gateway } }: Setup, size: number): Part[] {
   const ofProxy = `ip saddr ${gateway} tcp sport ${port}`;
   const peer = 'ip daddr . tcp dport';
   const note = (direction: string, ofClient: string): string =>
     `ct direction ${direction} ct status snat,dnat ` +
     maps.map(({ field, name }) => `update @${name} { ${peer} : ct ${ofClient} ${field} } `).join('') +
-    `update @${lately} { ${peer} }`;
+    `update @${recentSet} { ${peer} }`;
   const place = (end: string, key: string): string => `${key} map @${end}_addresses : ${key} map @${end}_ports`;
   return [
     ...maps.map(({ name, type }) => ({
-      text: `  map ${name} { type ipv4_addr . inet_service : ${type}; ${remembered} size ${size}; }\n`,
+      text: `  map ${name} { type ipv4_addr . inet_service : ${type}; ${mapOptions} size ${size}; }\n`,
       rules: [],
     })),
     {
-      text: `  set ${lately} { type ipv4_addr . inet_service; flags dynamic, timeout; timeout 30s; size ${size}; }\n`,
+      text: `  set ${recentSet} { type ipv4_addr . inet_service; flags dynamic, timeout; timeout 30s; size ${size}; }\n`,
       rules: [],
     },
     chain('note_now', undefined, [note('reply', 'original'), note('original', 'reply')]),
     chain('note_ends', 'filter hook output priority -150', [
-      `${ofProxy} ${peer} != @${lately} goto note_now`,
+      `${ofProxy} ${peer} != @${recentSet} goto note_now`,
       `${ofProxy} tcp flags & syn == syn goto note_now`,
     ]),
     chain('to_clients', 'nat hook output priority -120', [
@@ -121,40 +163,11 @@ export function memoryScript(all: readonly Ends[], nftVersion: string): string {
   return known.length === 0 ? '' : lines.join('');
 }
 
-export const withoutMemory = `flush set ${table} ${lately}\n${maps.map(({ name }) => `flush map ${table} ${name}\n`).join('')}`;
+export const withoutMemory = `flush set ${table} ${recentSet}\n${maps.map(({ name }) => `flush map ${table} ${name}\n`).join('')}`;
 
 export function rulesetOf(setup: Setup, { isBasic = false, nftVersion = '' }: Abilities = {}): NatRuleset {
-  const { interfaces, port, range, users } = setup;
-  const { gateway } = range;
-  const redirect = `ip daddr ${range} meta l4proto tcp dnat to ${gateway}:${port}`;
-  const answers = `ip saddr ${gateway} tcp sport ${port} tcp flags & (syn | ack) == syn | ack`;
-  const guard = users.length === 0 ? [] : [`${answers} meta skuid { ${users.join(', ')} } accept`, `${answers} drop`];
-  const parts = [
-    chain('programs', 'nat hook output priority -110', [redirect]),
-    chain(
-      'containers',
-      'nat hook prerouting priority -110',
-      interfaces.map((name) => `iifname "${name}" ${redirect}`),
-    ),
-    chain('sources', 'nat hook postrouting priority 90', [
-      `oifname "lo" ip daddr ${gateway} tcp dport ${port} snat to ct original ip daddr`,
-    ]),
-    chain('output', 'filter hook output priority -10', [
-      ...guard,
-      `ip daddr ${range} meta l4proto != tcp reject`,
-      // The kernel never translates a connection that began while the rules were missing.
-      `ip daddr ${range} ip daddr != ${gateway} tcp flags & (syn | ack) == syn reject with tcp reset`,
-    ]),
-    chain('input', 'filter hook input priority -10', [
-      // A program that listens on all addresses of the machine is not the proxy.
-      `ip daddr ${gateway} tcp flags & syn == syn socket wildcard 1 reject with tcp reset`,
-      `ip daddr ${gateway} ct status snat,dnat accept`,
-      `ip daddr ${gateway} iifname != "lo" meta l4proto tcp reject with tcp reset`,
-      `ip daddr ${gateway} iifname != "lo" drop`,
-    ]),
-    chain('forward', 'filter hook forward priority -10', [`ip daddr ${range} reject`]),
-    ...(isBasic ? [] : [...signRules(setup), ...memoryRules(setup, sizeFor(nftVersion))]),
-  ];
+  const more = isBasic ? [] : [...refusalChains(setup), ...recoveryChains(setup, sizeFor(nftVersion))];
+  const parts = [...basicChains(setup), ...more];
   const body = parts.map(({ text }) => text).join('');
   const marker = `rules_${createHash('sha256').update(body).digest('hex').slice(0, 16)}`;
   return {

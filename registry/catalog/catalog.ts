@@ -249,7 +249,7 @@ export class Catalog implements Versioned {
   waitedForKeeper(ms: number, isCandidate: boolean, store?: FullStore): number {
     const deletions = this.silent?.waited(ms, isCandidate, store && { store, entries: this.#entries }) ?? [];
     if (deletions.length > 0) this.#apply(this.#own!, deletions);
-    if (deletions.length > 0 || this.silent?.names.hasChanged) this.#applied(this.revision);
+    if (deletions.length > 0 || this.silent?.hasEndedWait) this.#applied(this.revision);
     return deletions.length;
   }
 
@@ -337,13 +337,12 @@ export class Catalog implements Versioned {
     if (hasRestarted) this.#entries.restartIndexes(revision);
     this.#loaded.set(layout, revision);
     this.#ownChecks.retain((key) => this.hasInstance(key));
-    if (hasRestarted) this.silent?.names.restarted();
-    this.silent?.names.settle((label) => this.#entries.hasKeyOf(label));
+    this.silent?.settle((label) => this.#entries.hasKeyOf(label), hasRestarted);
     this.changes.loaded(revision, hasRestarted);
   }
 
   #applied(revision: number): void {
-    if (this.silent?.names.settle((label) => this.#entries.hasKeyOf(label))) this.changes.wake();
+    if (this.silent?.settle((label) => this.#entries.hasKeyOf(label))) this.changes.wake();
     this.changes.applied(revision);
   }
 }

@@ -55,17 +55,17 @@ export type Gap =
   /** The keeper lists a name that has no instance. It removes a name only after its decision. */
   | { readonly kind: 'empty name' }
   /** The list of names was read while the keeper was absent or catching up. */
-  | { readonly kind: 'unkept name' };
+  | { readonly kind: 'stale list' };
 
-/** `spent` is the part of its patience that the reader has used, from 0 to 1. */
+/** `spent` is the part of its grace period that the reader has used, from 0 to 1. */
 export function mayBeHeld(gap: Gap, { decided, leaseCount, state }: KeeperFacts, spent = 0): boolean {
   if (spent >= 1 || ('revision' in gap && decided >= gap.revision)) return false;
   if (gap.kind === 'read') return leaseCount !== undefined && leaseCount !== gap.leases;
-  return gap.kind !== 'unkept name' || state !== 'current';
+  return gap.kind !== 'stale list' || state !== 'current';
 }
 
-/** The time that uses up all patience while the keeper is in this state. See `wouldBeHeld` for `isKept`. */
-export function patienceMs(
+/** The time that is the whole grace period while the keeper is in this state. See `wouldBeHeld` for `isKept`. */
+export function graceMs(
   { kind, isUnseen }: { readonly kind: Gap['kind']; readonly isUnseen?: boolean },
   state: KeeperState,
   isKept: () => boolean = () => false,

@@ -27,16 +27,9 @@ import { heldPrefix, holdRecords, keyOfHeld } from '../records/leases/held-recor
 import { leaseRecords } from '../records/leases/lease-record.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
 import { failedNodeRecords } from '../records/nodes/node.ts';
-import {
-  type FullStore,
-  type KeeperFacts,
-  type KeeperState,
-  mayBeHeld,
-  patienceMs,
-  wouldBeHeld,
-} from './may-be-held.ts';
+import { type FullStore, graceMs, type KeeperFacts, type KeeperState, mayBeHeld, wouldBeHeld } from './may-be-held.ts';
 import type { ServiceEntry } from './service-entry.ts';
-import { UndecidedNames } from './undecided-names.ts';
+import { NameChanges, UndecidedNames, wholeList } from './undecided-names.ts';
 
 /** An instance whose lease has expired, or may have. */
 interface Expiry {
@@ -73,6 +66,10 @@ export class SilentInstances {
   /** Whether there is a keeper. */
   hasKeeper = false;
   readonly names = new UndecidedNames();
+  /** Some wait has ended since the last `settle`. */
+  hasEndedWait = false;
+  /** Collected until the next `settle`. */
+  #nameChanges: NameChanges | undefined;
   readonly #prefix: string;
   readonly #registry: Buffer;
   readonly #undecided = new Map<Key, Expiry>();
@@ -113,6 +110,16 @@ export class SilentInstances {
     if (hold !== undefined) this.#holds.set(key, hold);
   }
 
+  /** Call this after each snapshot and each batch of changes. Returns whether a wait has ended. */
+  settle(hasInstances: (label: string) => boolean, isNewStore = false): boolean {
+    if (isNewStore) this.#changesOfNames().isNewStore = true;
+    const facts = { hasInstances, isKeeperCurrent: this.#isKeeperCurrent };
+    const hasNews = this.#nameChanges !== undefined || this.names.size > 0;
+    const hasEnded = (hasNews && this.names.apply(this.#changesOfNames(), facts)) || this.hasEndedWait;
+    [this.#nameChanges, this.hasEndedWait] = [undefined, false];
+    return hasEnded;
+  }
+
   /** The events that the catalog shall see instead of these. */
   changes(events: readonly Event[]): readonly Event[] {
     const isQuiet = this.#undecided.size === 0 && this.#holds.size === 0;
@@ -151,7 +158,7 @@ export class SilentInstances {
     this.#holds.clear();
     this.hasKeeper = false;
     this.#isKeeperCurrent = false;
-    this.names.clear();
+    this.#changesOfNames().isSnapshot = true;
     return own.flatMap((kv) => {
       const events = this.#ownChange(true, kv);
       if (events === undefined) return kv;
@@ -188,8 +195,8 @@ export class SilentInstances {
     }
     return (key, { instance, modRevision }) => {
       const { hold, node, service, status } = instance;
-      this.names.missed(service);
-      const listedAs = this.names.isBeingListed(labelOfService(service)) ? service : undefined;
+      this.#changesOfNames().vanished.add(labelOfService(service));
+      const listedAs = this.#changesOfNames().listed.has(labelOfService(service)) ? service : undefined;
       const seen = this.#undecided.get(key);
       // A reader of a part does not follow the progress.
       if (seen !== undefined && decided === 0) this.#undecided.set(key, { ...seen, isUnseen: true, listedAs });
@@ -214,14 +221,14 @@ export class SilentInstances {
     const keeper = this.#keeper(0, absent);
     const { state } = keeper;
     const kept = state === 'no room' ? this.#keptWithoutRoom(full!) : undefined;
-    this.names.waited(ms, keeper);
-    if (this.#census !== undefined) this.#census.spent += ms / patienceMs({ kind: 'read' }, state);
+    if (this.names.age(ms, keeper)) this.hasEndedWait = true;
+    if (this.#census !== undefined) this.#census.spent += ms / graceMs({ kind: 'read' }, state);
     this.#reviewCensus();
     for (const [key, expiry] of this.#undecided) {
-      expiry.spent += ms / patienceMs(expiry, state, () => kept!.has(key));
-      // A busy keeper may yet hold it. If it was the last instance, its name is in doubt from now on.
+      expiry.spent += ms / graceMs(expiry, state, () => kept!.has(key));
+      // A busy keeper may yet hold it. If it was the last instance, its name waits from now on.
       if (!mayBeHeld(expiry, keeper, expiry.spent) && state === 'current' && expiry.listedAs)
-        this.names.listed(expiry.listedAs);
+        this.#changesOfNames().listed.add(labelOfService(expiry.listedAs));
     }
     return this.#deletions(keeper);
   }
@@ -252,7 +259,6 @@ export class SilentInstances {
     if (name === keeperRecord.under(this.#prefix).key()) {
       this.hasKeeper = isPut;
       this.#isKeeperCurrent = isPut && !isCatchingUp(kv.value);
-      this.names.keeperIs(this.#isKeeperCurrent);
     } else if (name === progressRecord.under(this.#prefix).key()) {
       const decided = isPut ? progressOf(kv.value) : 0;
       this.#counted = { decided, leaseCount: leaseCountOf(this.#leaseCount, decided) };
@@ -263,7 +269,7 @@ export class SilentInstances {
       this.#leaseCount = Buffer.from(kv.value);
     } else if (name.startsWith(serviceNameRecords.under(this.#prefix).prefix)) {
       const service = name.slice(serviceNameRecords.under(this.#prefix).prefix.length);
-      if (isPut) this.names.listed(service);
+      if (isPut) this.#changesOfNames().listed.add(service === '' ? wholeList : labelOfService(service));
       else this.#unlisted(service);
     } else if (name.startsWith(heldPrefix(undefined, this.#prefix))) {
       return this.#heldChange(isPut, kv, keyOfHeld(name, this.#prefix));
@@ -279,11 +285,17 @@ export class SilentInstances {
     const leases = created.filter((at) => at <= decided).length;
     if (mayBeHeld({ kind: 'read', revision, leases }, { ...this.#keeper(decided), leaseCount }, spent)) return;
     this.#census = undefined;
-    this.names.hasChanged = true;
+    this.hasEndedWait = true;
+  }
+
+  #changesOfNames(): NameChanges {
+    this.#nameChanges ??= new NameChanges();
+    return this.#nameChanges;
   }
 
   #unlisted(service: string): void {
-    this.names.unlisted(service);
+    this.#changesOfNames().listed.delete(labelOfService(service));
+    this.#changesOfNames().unlisted.add(labelOfService(service));
     for (const expiry of this.#undecided.values()) if (expiry.listedAs === service) expiry.listedAs = undefined;
   }
 

@@ -1,104 +1,80 @@
-// The services that may be about to be held although the catalog has not seen their leases expire,
-// because that happened before it read them. The directory of names (registry/records/keeper/service-labels.ts) shows
-// this in two ways, which may-be-held.ts calls an empty name and an unkept name. Pure.
+// The services that a reader must not yet call unknown. Their instances may have expired just before it read the
+// registry, and the keeper may be about to hold them. The keeper's list of service names shows that in two ways:
 //
-// Worked example: a snapshot has `names/` and `names/web`, but no keeper -> all services are in
-// doubt. A keeper has caught up, and has held web-1 on the way -> none is.
+// - `empty name`: the list has a service without instances. The keeper removes a name only after its decision.
+// - `stale list`: the list was read while no keeper was up to date, so any name may lack a decision.
+//
+// A name stops waiting when the keeper has decided, or after the grace period of may-be-held.ts. Pure.
 
-import { labelOfService } from '../records/names/dns-label.ts';
-import { type KeeperFacts, mayBeHeld, patienceMs } from './may-be-held.ts';
+import { assert } from '../../common/runtime/assert.ts';
+import { graceMs, type KeeperFacts, mayBeHeld } from './may-be-held.ts';
 
-/** In the place of a label: the key that stands for the whole directory. */
-const everyLabel = '';
+/** In the place of a label: the key that stands for the whole list. */
+export const wholeList = '';
+
+/** What one snapshot, or one batch of events, says about the list. All names are DNS labels. */
+export class NameChanges {
+  isSnapshot = false;
+  /** The store was wiped or restored. */
+  isNewStore = false;
+  readonly listed = new Set<string>();
+  readonly unlisted = new Set<string>();
+  /** The reader had an instance of these, and the snapshot has none. A keeper that is behind may not even list them. */
+  readonly vanished = new Set<string>();
+}
+
+interface Facts {
+  readonly isKeeperCurrent: boolean;
+  hasInstances(label: string): boolean;
+}
 
 export class UndecidedNames {
-  /** A doubt has ended since the last `settle`. */
-  hasChanged = false;
-  /** By label, with the patience that each has spent. */
-  readonly #unkept = new Map<string, number>();
-  readonly #empty = new Map<string, number>();
-  /** The labels that the current batch of changes has listed. */
-  readonly #listed = new Set<string>();
-  #isKeeperCurrent = false;
-  /** The reader has denied the names that it did not know, and a further snapshot is no reason to take that back. */
-  #hasReadAll = false;
+  /** By label: the part of its grace period that is over, from 0 to 1. */
+  readonly #waiting = { 'stale list': new Map<string, number>(), 'empty name': new Map<string, number>() };
+  /** The reader has read the whole list of this store before, and a further snapshot is no reason to wait for all names. */
+  #hasReadList = false;
 
   get size(): number {
-    return this.#unkept.size + this.#empty.size;
+    return this.#waiting['stale list'].size + this.#waiting['empty name'].size;
   }
 
   has(label: string): boolean {
-    return this.#unkept.has(everyLabel) || this.#unkept.has(label) || this.#empty.has(label);
+    const { 'stale list': stale, 'empty name': empty } = this.#waiting;
+    return stale.has(wholeList) || stale.has(label) || empty.has(label);
   }
 
-  /** Whether the current snapshot, or batch of changes, lists this label. */
-  isBeingListed(label: string): boolean {
-    return this.#listed.has(label);
-  }
+  /** Returns whether a name has stopped waiting. */
+  apply(changes: NameChanges, { hasInstances, isKeeperCurrent }: Facts): boolean {
+    const { 'stale list': stale, 'empty name': empty } = this.#waiting;
+    const listed = [...changes.listed].filter((label) => label !== wholeList);
+    if (changes.isSnapshot) empty.clear();
+    if (changes.isNewStore) this.#hasReadList = false;
+    const unlisted = [...changes.unlisted].filter((label) => empty.delete(label));
 
-  /** `name` is the end of a key of the directory. */
-  listed(name: string): void {
-    this.#listed.add(name === '' ? everyLabel : labelOfService(name));
-  }
+    const hasList = changes.listed.has(wholeList);
+    const isForAll = hasList && (!this.#hasReadList || stale.has(wholeList));
+    this.#hasReadList ||= hasList;
+    const unsure = isKeeperCurrent ? [] : isForAll ? [wholeList] : listed;
+    for (const label of [...unsure, ...(hasList ? changes.vanished : [])]) stale.set(label, 0);
+    for (const label of listed) if (!hasInstances(label)) empty.set(label, 0);
 
-  unlisted(name: string): void {
-    const label = labelOfService(name);
-    this.#listed.delete(label);
-    this.hasChanged = this.#empty.delete(label) || this.hasChanged;
-  }
-
-  /** The snapshot lacks an instance of this service, which a keeper that is behind may not even have listed. */
-  missed(name: string): void {
-    if (this.#listed.has(everyLabel)) this.#unkept.set(labelOfService(name), 0);
-  }
-
-  /** The store was wiped or restored, so its directory may lack any name. */
-  restarted(): void {
-    this.#hasReadAll = false;
-  }
-
-  /** A snapshot follows. */
-  clear(): void {
-    this.#empty.clear();
-    this.#isKeeperCurrent = false;
-  }
-
-  keeperIs(isCurrent: boolean): void {
-    this.#isKeeperCurrent = isCurrent;
-  }
-
-  /** Call this after each batch of changes. Returns whether a doubt has ended. */
-  settle(hasKey: (label: string) => boolean): boolean {
-    if (this.#listed.size + this.size === 0 && !this.hasChanged) return false;
-    if (this.#hasReadAll && !this.#unkept.has(everyLabel)) this.#listed.delete(everyLabel);
-    const isUnkept = mayBeHeld(
-      { kind: 'unkept name' },
-      { state: this.#isKeeperCurrent ? 'current' : 'expected', decided: 0 },
-    );
-    const isForAll = this.#listed.has(everyLabel);
-    this.#hasReadAll ||= isForAll;
-    for (const label of this.#listed) {
-      if (isUnkept && (!isForAll || label === everyLabel)) this.#unkept.set(label, 0);
-      if (label !== everyLabel && !hasKey(label)) this.#empty.set(label, 0);
-    }
-    this.#listed.clear();
     const { size } = this;
-    if (!isUnkept) this.#unkept.clear();
-    for (const label of this.#empty.keys()) if (hasKey(label)) this.#empty.delete(label);
-    const hasChanged = this.hasChanged || this.size < size;
-    this.hasChanged = false;
-    return hasChanged;
+    if (isKeeperCurrent) stale.clear();
+    for (const label of empty.keys()) if (hasInstances(label)) empty.delete(label);
+    assert(!empty.has(wholeList), 'only a stale list concerns all names');
+    return unlisted.length > 0 || this.size < size;
   }
 
-  /** Ends the doubts whose patience is used up. */
-  waited(ms: number, keeper: KeeperFacts): void {
-    for (const kind of ['unkept name', 'empty name'] as const) {
-      const doubts = kind === 'empty name' ? this.#empty : this.#unkept;
-      for (const [label, before] of doubts) {
-        const spent = before + ms / patienceMs({ kind }, keeper.state);
-        if (mayBeHeld({ kind }, keeper, spent)) doubts.set(label, spent);
-        else this.hasChanged = doubts.delete(label);
+  /** Lets this time pass. Returns whether a name has stopped waiting. */
+  age(ms: number, keeper: KeeperFacts): boolean {
+    const { size } = this;
+    for (const kind of ['stale list', 'empty name'] as const) {
+      for (const [label, before] of this.#waiting[kind]) {
+        const spent = before + ms / graceMs({ kind }, keeper.state);
+        if (mayBeHeld({ kind }, keeper, spent)) this.#waiting[kind].set(label, spent);
+        else this.#waiting[kind].delete(label);
       }
     }
+    return this.size < size;
   }
 }

@@ -8,7 +8,7 @@ import type { Random } from '../../common/runtime/random.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { type FullStore, type KeeperState, mayBeHeld, patienceMs, wouldBeHeld } from '../catalog/may-be-held.ts';
+import { type FullStore, graceMs, type KeeperState, mayBeHeld, wouldBeHeld } from '../catalog/may-be-held.ts';
 import type { Instance } from '../records/instances/instance.ts';
 import type { LabelRecord } from '../records/keeper/service-labels.ts';
 import { parseInstance } from '../records/layouts/key-layout.ts';
@@ -283,7 +283,7 @@ export class SlotDoubts {
     if (kv === undefined && deletion !== undefined && mayHaveExpired && mayBeHeld(gap!, keeper)) {
       const atMs = clock.monotonicMs();
       const waitedMs = atMs - (deletion.askedAtMs ?? atMs);
-      deletion.spent += waitedMs / patienceMs(gap!, keeper.state, () => this.#isKeptWithoutRoom(slot));
+      deletion.spent += waitedMs / graceMs(gap!, keeper.state, () => this.#isKeptWithoutRoom(slot));
       deletion.askedAtMs = atMs;
       deletion.record = undefined;
       if (mayBeHeld(gap!, keeper, deletion.spent)) return;

@@ -11,7 +11,7 @@ import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get } from '../../common/wire/api/txn.ts';
-import { mayBeHeld, patienceMs } from '../catalog/may-be-held.ts';
+import { graceMs, mayBeHeld } from '../catalog/may-be-held.ts';
 import { leaseCountOf, leaseCountRecord, progressOf, progressRecord } from '../records/keeper/keeper-keys.ts';
 import { heldPrefix } from '../records/leases/held-record.ts';
 import { leaseRecords } from '../records/leases/lease-record.ts';
@@ -69,7 +69,7 @@ export class UnseenExpiries {
 
   #isRecent(followed: FollowedService): boolean {
     const read = this.#reads.get(followed);
-    return read !== undefined && this.#options.clock.monotonicMs() < read.atMs + patienceMs({ kind: 'read' }, state);
+    return read !== undefined && this.#options.clock.monotonicMs() < read.atMs + graceMs({ kind: 'read' }, state);
   }
 
   async #ask(): Promise<number | undefined> {

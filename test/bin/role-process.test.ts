@@ -118,7 +118,7 @@ import { eventually } from '../harness/eventually.ts';
 import { execute, memoryDirectory, spawnRollcall, startRollcall } from '../harness/rollcall.ts';
 import { testUnless, withTools } from '../harness/tools.ts';
 
-withTools('systemd-notify', 'python3').serial('systemd is told when a role is ready and when it stops', async (t) => {
+withTools('python3').serial('systemd is told when a role is ready and when it stops', async (t) => {
   const directory = memoryDirectory(t);
   const socket = join(directory, 'notify');
   const { spawn } = await import('node:child_process');
@@ -138,10 +138,10 @@ withTools('systemd-notify', 'python3').serial('systemd is told when a role is re
   await eventually('STOPPING=1', () => received.includes('STOPPING=1'));
 });
 
-test.serial('without systemd-notify one warning says that systemd cannot be told', async (t) => {
+test.serial('without its socket, one warning says that systemd cannot be told', async (t) => {
   const { argv } = await serverArguments(t);
   const directory = memoryDirectory(t);
-  const server = spawnRollcall(t, argv, { NOTIFY_SOCKET: join(directory, 'none'), PATH: directory });
+  const server = spawnRollcall(t, argv, { NOTIFY_SOCKET: join(directory, 'none') });
   await server.waitFor('ready: ');
   await eventually('the warning', () => server.stderr.includes('cannot report the state of this service to systemd'));
   server.kill('SIGTERM');

@@ -16,8 +16,11 @@ test('a service or instance that is gone for longer than a day is found in the j
     });
   const find = (id: string | undefined, last: JournalEntry) =>
     foundElsewhere({ service: 'WEB', id, instances: [], entries: [last] });
-  t.regex(find(undefined, entry({}))!, /^service "WEB" has been gone since 1970.*: rollcall service history WEB /);
-  t.regex(find('web-1', entry({}))!, /^instance "web-1" has been gone since 1970/);
+  t.regex(
+    find(undefined, entry({}))!,
+    /^service "WEB" has not been registered since 1970.*: rollcall service history WEB /,
+  );
+  t.regex(find('web-1', entry({}))!, /^instance "web-1" has not been registered since 1970/);
   const present = { status: 'passing', isServing: true } as const;
   t.regex(find('web-1', entry({ event: 'registered', after: present }))!, /disappeared after 1970/, 'not written yet');
   t.is(find('web-2', entry({})), undefined);

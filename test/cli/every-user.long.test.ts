@@ -37,7 +37,7 @@ test('every user gets the output of root through the agent, and under ACLs what 
     const [user, root] = await Promise.all([asUser(line), core.run(...line.split(' '))]);
     t.deepEqual([user.exitCode, ageless(user.stdout)], [0, ageless(root)], `${line}: ${user.stderr}`);
   }
-  t.regex((await asUser('service resolve wbe')).stderr, /^Error: service "wbe" has no passing instance.*web/);
+  t.regex((await asUser('service resolve wbe')).stderr, /^Error: service "wbe" has no available instance.*web/);
 
   const variables = `ROLLCALL_ENDPOINTS=https://${core.endpoint}\nROLLCALL_CACERT=${core.directory}/tls/ca.pem\n`;
   t.is((await asUser('service resolve db', { hostSettings: () => variables })).stdout, '127.0.0.1:80\n');

@@ -43,20 +43,20 @@ withEtcd('a service is explained: what is broken, since when, what to do, and wh
 
   const { exitCode, stdout, stderr } = await run('explain', 'web');
   t.is(exitCode, 0);
-  t.true(stdout.startsWith('web: 1 of 2 answered\n'));
+  t.true(stdout.startsWith('web: 1 of 2 available\n'));
   t.regex(
     stdout,
-    /\nweb-1 at 10\.0\.0\.1:80 on host-a: answered since \S+Z \(12m ago\)\n {2}.* > answered: all ok; it has no checks\n/,
+    /\nweb-1 at 10\.0\.0\.1:80 on host-a: available since \S+Z \(12m ago\)\n {2}.* > available: all ok; it has no checks\n/,
   );
-  t.regex(stdout, /\nweb-2 at 10\.0\.0\.1:80 on host-a: NOT ANSWERED since \S+Z \(12m ago\)\n/);
+  t.regex(stdout, /\nweb-2 at 10\.0\.0\.1:80 on host-a: NOT AVAILABLE since \S+Z \(12m ago\)\n/);
   t.regex(stdout, /\n {2}checks +BROKEN +tcp: connect ECONNREFUSED \\u001b\[31m\\u202e10\.0\.0\.2:81\n/);
   t.regex(stdout, /what to do: nothing listens there/);
   t.regex(stdout, /last change: \S+Z by agent on host-a\n/);
   t.regex(
     stdout,
-    /\ngone in the last day:\nTIME .*\n\S+Z +deregistered +web\/web-3 +host-a +passing > absent +moved +alice on host-b\n$/,
+    /\nexpired or deregistered in the last day:\nTIME .*\n\S+Z +deregistered +web\/web-3 +host-a +passing > absent +moved +alice on host-b\n$/,
   );
-  t.regex(stderr, /unreadable, so not answered: \/rollcall\/services\/web\/web-bad/);
+  t.regex(stderr, /unreadable, so not available: \/rollcall\/services\/web\/web-bad/);
 
   const one = await run('-w', 'json', 'explain', 'web', 'web-2');
   const { instances } = JSON.parse(one.stdout) as {
@@ -78,7 +78,7 @@ withEtcd('a service is explained: what is broken, since when, what to do, and wh
   const typo = await run('explain', 'wbe');
   t.is(typo.exitCode, 1);
   t.regex(typo.stderr, /^Error: service "wbe" does not exist; did you mean web\?\n$/);
-  t.regex((await run('explain', 'WEB')).stdout, /^web: 1 of 2 answered\n/, 'as in DNS');
+  t.regex((await run('explain', 'WEB')).stdout, /^web: 1 of 2 available\n/, 'as in DNS');
   for (const [words, answer] of [
     [['web-1'], /"web-1" is an instance of "web": rollcall explain web web-1\n$/],
     [['host-a'], /"host-a" is a node: rollcall service history --node host-a\n$/],
@@ -134,22 +134,22 @@ withEtcd('a host that died is named by service list, explain, node list and doct
   await etcdctl(etcd.endpoint, 'put', batchKey(atMs), journalRecords.format({ through: 1, entries }));
 
   const list = (await run('service', 'list')).stdout;
-  t.regex(list, /\ncart +1 +2 +cart-2: gone since \S+Z: its lease expired\ndb +0 +1 +db-1: gone since .*\n$/);
+  t.regex(list, /\ncart +1 +2 +cart-2: expired at \S+Z: its lease expired\ndb +0 +1 +db-1: expired at .*\n$/);
   const then = new Date(atMs + minuteMs).toISOString();
   await write(etcd, journalEntry({ event: 'registered', kind: 'node', name: 'host-z', atMs: atMs - minuteMs }));
   const past = (await run('service', 'list', '--at', then)).stdout;
   t.regex(
     past,
-    /\ncart +1 +2 +cart-2: gone since \S+Z: its lease expired\ndb +0 +1 +db-1: gone since .*\n$/,
+    /\ncart +1 +2 +cart-2: expired at \S+Z: its lease expired\ndb +0 +1 +db-1: expired at .*\n$/,
     'as it was',
   );
   t.regex((await run('explain')).stdout, /\ncart +missing +1\/2 +cart-2: .*\ndb +down +0\/1 +db-1: /);
   const doctor = await run('doctor');
   t.is(doctor.exitCode, 1);
-  t.regex(doctor.stdout, /\nwarning {2}nodes: host-b has been gone since \S+Z \(5m ago\): its lease expired\n/);
+  t.regex(doctor.stdout, /\nwarning {2}nodes: host-b failed at \S+Z \(5m ago\): its lease expired\n/);
   t.notRegex(doctor.stdout, /host-c/);
-  t.regex(doctor.stdout, /\nPROBLEM {2}services: db is down, 0 of 1 answered: db-1: gone since /);
-  t.regex(doctor.stdout, /\nwarning {2}services: cart is missing an instance, 1 of 2 answered: cart-2: gone since /);
+  t.regex(doctor.stdout, /\nPROBLEM {2}services: db is down, 0 of 1 available: db-1: expired at /);
+  t.regex(doctor.stdout, /\nwarning {2}services: cart is missing an instance, 1 of 2 available: cart-2: expired at /);
 
   await put('cart-2');
   t.regex((await run('service', 'list')).stdout, /\ncart +2 +2 +/);

@@ -49,12 +49,10 @@ test('the program prints the same help from its file as from its code', async (t
   t.is(await rollcall('server', '--name=a', '--help'), texts.get('server')!);
 });
 
-test('abbreviations of 0.5.0 keep their meaning, and every alias leads to a command', (t) => {
+test("only etcdctl's commands can be abbreviated, and every alias leads to a command", (t) => {
   const meaning = (typed: string) => [...new Set(matching(verbs, typed.split(' ')).map(({ name }) => name))].join();
-  for (const [typed, name] of Object.entries({ ex: 'explain', exp: 'explain', p: 'put', 'service s': 'service show' }))
-    t.is(meaning(typed), name);
-  t.is(meaning('node l'), 'node list');
-  t.is(meaning('stat'), '');
+  for (const [typed, name] of Object.entries({ p: 'put', 'member l': 'member list' })) t.is(meaning(typed), name);
+  for (const typed of ['ex', 'doc', 'stat', 'node f', 'service s']) t.is(meaning(typed), '', typed);
   for (const [alias, name] of aliases) t.is(meaning(alias), name);
 });
 

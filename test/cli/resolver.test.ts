@@ -300,14 +300,6 @@ test('a resolver that does not forward over TCP is reported with the remedy, als
 test('doctor reports each older set-up of the resolver once, and the present ones only if the machine has changed', (t) => {
   const texts = (files, facts = {}) =>
     resolverSetupFindings({ ...plain, resolvConf: local, ...facts, files }).map(({ text }) => text);
-  const address = 'ip address replace 169.254.255.86/32';
-  t.regex(
-    texts({ resolved: `\nExecStart=ip link add rollcall up type bridge\n${address}` }).join('\n'),
-    /^.*0\.5\.0.*$/,
-  );
-  const forwarder = installed.files.forwarder.replaceAll('127.0.86.', '');
-  for (const files of [{ resolved: address }, { profile: address }, { forwarder }])
-    t.regex(texts(files).join(), /is of 0\.6\.0/);
   for (const { files } of [installed, choose({ ...plain, ...dnsmasq }, responder)]) {
     const older = JSON.parse(JSON.stringify(files).replaceAll('dns-loop-detect', ''));
     t.regex(texts(older).join('\n'), /^.*is of 0\.7\.0.*$/);

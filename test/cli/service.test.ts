@@ -33,7 +33,7 @@ withEtcd('services are listed, shown and resolved, and what cannot be read is re
   const list = await service('service list');
   t.is(
     list.stdout,
-    'SERVICE  PASSING  TOTAL  PROBLEM\ndb       1        1      -\nweb      1        2      web-2: http: 500 down\n',
+    'SERVICE  AVAILABLE  TOTAL  PROBLEM\ndb       1          1      -\nweb      1          2      web-2: http: 500 down\n',
   );
   t.is(list.stderr, unreadable);
   t.is(
@@ -74,10 +74,10 @@ withEtcd('services are listed, shown and resolved, and what cannot be read is re
   t.is((await service('service resolve web')).stdout, '10.0.0.1:80\n');
   t.is((await service('service resolve db --tag main')).stdout, '[fe80::1]:5432\n');
   t.is((await service('service resolve db --tag main --port Stats')).stdout, '[fe80::1]:8125\n');
-  t.regex((await service('service resolve web --port sql')).stderr, /no passing instance with a port named "sql"\n$/);
+  t.regex((await service('service resolve web --port sql')).stderr, /no available instance with a port named "sql"\n$/);
   t.regex((await service('service show db')).stdout, / PORTS +PROBLEM\n.* sql=5432,stats=8125\/udp +-\n$/);
   const none = await service('service resolve db --tag spare');
-  t.deepEqual([none.exitCode, none.stderr], [1, 'Error: service "db" has no passing instance with tag "spare"\n']);
+  t.deepEqual([none.exitCode, none.stderr], [1, 'Error: service "db" has no available instance with tag "spare"\n']);
   const unknown = await service('service show nope');
   t.deepEqual([unknown.exitCode, unknown.stderr], [1, 'Error: service "nope" has no instances\n']);
 });
@@ -184,7 +184,7 @@ withEtcd('held instances are shown as such, and one command drops them', async (
   t.regex(stdout, /web-1 .*passing \(held\).*its lease has expired/);
   t.regex(stdout, /web-3 .*passing /, 'it is registered again');
   t.like(await service('service wait web web-1 --timeout 0s'), { exitCode: 1 });
-  t.is((await service('service wait web')).stdout, 'answered web/web-3 at 10.0.0.3:80\n');
+  t.is((await service('service wait web')).stdout, 'available web/web-3 at 10.0.0.3:80\n');
   t.is((await service('service release web web-1')).stdout, 'dropped web/web-1\n');
   t.is((await service('service deregister web web-2')).stdout, 'deregistered web/web-2\n');
   t.is((await service('service resolve web')).stdout, '10.0.0.3:80\n');
@@ -200,10 +200,10 @@ withEtcd('service wait returns when enough instances are answered, or says what 
     'web-2',
     '{"address":"10.0.0.2","status":"critical","checks":[{"id":"http","status":"critical","output":"500"}]}',
   );
-  t.like(await service('service wait web'), { exitCode: 0, stdout: 'answered web/web-1 at 10.0.0.1:80\n' });
+  t.like(await service('service wait web'), { exitCode: 0, stdout: 'available web/web-1 at 10.0.0.1:80\n' });
   t.like(await service('service wait web --count 2 --timeout 0s'), {
     exitCode: 1,
-    stderr: 'Error: web: 1 of 2 answered after 0s; web-2: http: 500\n',
+    stderr: 'Error: web: 1 of 2 available after 0s; web-2: http: 500\n',
   });
   t.like(await service('service wait web --tag v2 --timeout 0s'), { exitCode: 1 });
   const waiting = service('service wait web web-2 -w json');

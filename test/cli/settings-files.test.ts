@@ -64,7 +64,7 @@ test('each mistake is reported with its line and cause', async (t) => {
     ['split: {}\n  WEB:\n    split: {}', ':5: services.WEB.split: is also in :3'],
     ['split: {}\n  "*":\n    intention: {}', ':5: services.*.intention: intentions have no wildcards'],
     ['split: {}\n  $NAME: {}', ':4: services.$NAME: expected the name of one service'],
-    ['rules\u200b: {}', 'has a zero-width space'],
+    ['rules\u200b: {}', 'has an invisible character (U+200B)'],
     ['rules: {\n', 'is not valid YAML'],
   ])
     t.true((await read(`services:\n  web:\n    ${sections}`)).problems.includes(problem!), sections);

@@ -9,14 +9,14 @@ import { withTools } from '../harness/tools.ts';
 import { runToEnd } from './verb-run.ts';
 
 const passing = { status: 'passing', isServing: true } as const;
-const output = 'its agent went silent, and was not answered';
+const output = 'its agent became unreachable, and was not answered';
 
 withTools('script')('a terminal gets the words of the manual, and a pipe, JSON and names keep theirs', async (t) => {
   const [client, peer] = (await freePorts(2)) as [number, number];
   await startRollcall(t, serverArgs(memoryDirectory(t), { client, peer }));
   const endpoint = `http://127.0.0.1:${client}`;
   const atMs = Date.now() - 3_600_000;
-  const cause = 'its agent went silent, and it refuses connections';
+  const cause = 'its agent became unreachable, and it refuses connections';
   const lost = {
     atMs,
     kind: 'instance',
@@ -42,18 +42,18 @@ withTools('script')('a terminal gets the words of the manual, and a pipe, JSON a
     [
       'explain gone',
       /^gone: 1 of 2 available\n\nanswered at .*: available\n.* > available: all ok.*NOT AVAILABLE.*went silent, and was not answered.*\n {2}available {4}BROKEN/s,
-      /^gone: 1 of 2 answered\n.* > answered: all ok.*NOT ANSWERED.*\n {2}answered {5}BROKEN/s,
+      /^gone: 1 of 2 available\n.* > answered: all ok.*NOT AVAILABLE.*\n {2}answered {5}BROKEN/s,
     ],
-    ['explain', /CONDITION {2}AVAILABLE {2}PROBLEM\ndb {7}down {7}0\/1 {8}db-1/, /ANSWERED/],
+    ['explain', /CONDITION {2}AVAILABLE {2}PROBLEM\ndb {7}down {7}0\/1 {8}db-1/, /AVAILABLE/],
     ['explain gone -w json', /"link":"answered"/, /"link":"answered"/],
     [
       'service list',
       /db-1: expired at \S+ its agent became unreachable, and/,
-      /db-1: gone since \S+ its agent went silent/,
+      /db-1: expired at \S+ its agent went silent/,
     ],
-    ['service list -w json', /gone since/, /gone since/],
+    ['service list -w json', /expired at/, /expired at/],
     ['service history', /its agent became unreachable/, /its agent went silent/],
-    ['service wait gone', /^available gone\/answered/, /^answered gone\/answered/],
+    ['service wait gone', /^available gone\/answered/, /^available gone\/answered/],
     ['node list', /host-a +- +failed .*\nsilent +- +left /s, /host-a +- +gone .*\nsilent +- +gone /s],
     ['doctor', /unreachable agents/, /silent agents/],
   ];

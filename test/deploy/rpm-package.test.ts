@@ -20,7 +20,6 @@ const units = roleNames.map((name) => `rollcall-${name}.service`);
 function treeOf(version: string): FileTree {
   return new FileTree()
     .file('usr/lib/rollcall/bin/rollcall', version, 0o755)
-    .file('usr/lib/rollcall/bin/separate-users', '#!/bin/sh\necho separate-users >> /calls\n', 0o755)
     .link('usr/bin/rollcall', '../lib/rollcall/bin/rollcall')
     .file('etc/rollcall/rollcall.env', version)
     .file('etc/rollcall/rollcall-host.env', version, 0o640)
@@ -77,7 +76,7 @@ testUnless(missingRpm)('an RPM makes its users, keeps changed settings, restarts
   const settings = (): string[] =>
     ['rollcall.env', 'rollcall-host.env'].map((name) => root.read(`etc/rollcall/${name}`));
 
-  const installation = ['separate-users', 'daemon-reload'];
+  const installation = ['daemon-reload'];
   t.deepEqual(await callsOf('-U', '--ignorearch', await build(t, { version: '1.0.0-rc.1' })), installation);
   t.regex(root.read('etc/passwd'), /^rollcall:.*:\/var\/lib\/rollcall:\/usr\/sbin\/nologin$/m);
   t.is(statSync(root.at('etc/rollcall/rollcall-host.env')).mode & 0o777, 0o640);

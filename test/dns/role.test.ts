@@ -9,7 +9,7 @@ import { type Logger, silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
 import { options, prepare, type RunningDns } from '../../dns/main.ts';
-import { startRoles } from '../../host/start-parts.ts';
+import { startParts } from '../../host/start-parts.ts';
 import type { SharedParts } from '../../network/host-parts.ts';
 import { Etcd, etcdctl } from '../harness/etcd.ts';
 import { eventually } from '../harness/eventually.ts';
@@ -28,7 +28,7 @@ async function startDns(
   const prepared = prepare(values, environment);
   let role!: RunningDns;
   const start = async (parts: SharedParts) => (role = (await prepared.start(parts)) as RunningDns);
-  const running = await startRoles({ ...environment, values, roles: [() => ({ ...prepared, start })] });
+  const running = await startParts({ ...environment, values, roles: [() => ({ ...prepared, start })] });
   t.teardown(() => running.stop());
   return { role, port: /^dns 127\.0\.0\.1:(\d+)$/.exec(role.addresses[0]!)![1]! };
 }

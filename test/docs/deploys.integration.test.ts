@@ -87,7 +87,7 @@ async function losesNoRequest(t: ExecutionContext, page: string, expected: RegEx
 }
 
 test.serial('the canary and the rolling deploy of the guide lose no request', (t) =>
-  losesNoRequest(t, deploys, /answered api\/canary at .*drained api\/canary.*drained api\/v1-b.*deployed/s),
+  losesNoRequest(t, deploys, /available api\/canary at .*drained api\/canary.*drained api\/v1-b.*deployed/s),
 );
 
 test.serial('the blue-green switch of the guide and its way back lose no request', (t) => {

@@ -8,10 +8,8 @@ import { execute } from './rollcall.ts';
 
 /** 0.7.0. CONTRIBUTING.md says when this moves on. */
 export const lastRelease = 'fb26ec26';
-/** 0.6.0, whose set-up of the resolver an upgrade must replace, and whose guard ignores `--calls-via`. */
-export const releaseWithOldSetup = '5ca2e046';
-/** 0.1.0, whose members do not check what users may do. */
-export const releaseWithoutAuth = '50371cf';
+/** 0.6.0, whose processes this release refuses. */
+export const refusedRelease = '5ca2e046';
 
 const buildMs = 15 * 60_000;
 

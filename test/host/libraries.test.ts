@@ -58,7 +58,17 @@ function lateLibrariesRun(scripts: readonly Profiler.ScriptCoverage[]): readonly
     url,
     ...functions.filter(({ ranges }) => ranges[0]!.count > 0).map(({ functionName }) => functionName),
   ]);
-  const late = ['dns2', 'js-hcl-parser', 'node:http2', 'node:internal/deps/undici/undici', 're2js', 'ws', 'yaml'];
+  const late = [
+    '@humanwhocodes/momoa',
+    '@peculiar/asn1-x509',
+    'dns2',
+    'js-hcl-parser',
+    'node:http2',
+    'node:internal/deps/undici/undici',
+    're2js',
+    'ws',
+    'yaml',
+  ];
   return late.filter((library) => names.some((name) => name === library || name.includes(`node_modules/${library}/`)));
 }
 

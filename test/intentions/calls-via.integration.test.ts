@@ -3,7 +3,7 @@
 
 import { eventually } from '../harness/eventually.ts';
 import { missingIsolation } from '../harness/isolated-machine.ts';
-import { missingRelease, releaseBin, releaseWithOldSetup } from '../harness/releases.ts';
+import { missingRelease, refusedRelease, releaseBin } from '../harness/releases.ts';
 import { testUnless } from '../harness/tools.ts';
 import { GuardedWorld } from './guarded-world.ts';
 import { echo, surprises } from './programs.ts';
@@ -67,16 +67,16 @@ testUnless(missing)(
   },
 );
 
-testUnless(missing ?? missingRelease(releaseWithOldSetup))(
+testUnless(missing ?? missingRelease(refusedRelease))(
   'a guard of 0.6.0 does not pass for one that applies it',
   async (t) => {
     const world = await GuardedWorld.create(t);
     const data = await world.join('data', { flags: ['--calls-via=eth0'], hasGuard: false });
     await world.shows('doctor', /data: no guard runs, so --calls-via refuses nobody/);
-    const old = data.machine.start([process.execPath, releaseBin(releaseWithOldSetup), ...data.guardCommand.slice(-3)]);
+    const old = data.machine.start([process.execPath, releaseBin(refusedRelease), ...data.guardCommand.slice(-3)]);
     await Promise.all([old.waitFor('ready'), data.register('db', 5432)]);
-    await world.run('intention allow 10.0.0.0/8 db --timeout=60s');
-    await world.shows('intention show db', /NOT GUARDED.*too old for --calls-via/s);
+    await world.attempt('intention allow 10.0.0.0/8 db --timeout=5s');
+    await world.shows('doctor', /data: .*cannot run beside/);
     t.notRegex(await world.run('intention show db'), /eth0/);
     t.is((await world.attempt('intention mode db enforce --timeout=60s')).code, 1);
     await old.end('SIGTERM');

@@ -17,7 +17,6 @@ import { echo, isAlive, session, surprises } from './programs.ts';
 const test = testUnless(missingIsolation('ss'));
 const own = ['10.1.0.1', '10.2.0.1', 'fd00::1'];
 const db = { host: '10.1.0.1', port: 5432 };
-const withoutKoffi = { NODE_OPTIONS: '--no-addons' };
 const door = (fields) => ({
   id: 1,
   isEnforced: true,
@@ -386,7 +385,6 @@ async function outlivesReloads(t, env) {
 }
 
 test('the plan outlives a reload of the firewall, an old saved ruleset, the guard and a reboot', outlivesReloads, {});
-test('the plan outlives all that also without koffi, when nft watches', outlivesReloads, withoutKoffi);
 
 test('the guard restores a dormant table, and one whose loss comes after thousands of other events', async (t) => {
   const { apply, directory, guard, machine } = await arrange(t);
@@ -409,7 +407,7 @@ test('the guard restores a dormant table, and one whose loss comes after thousan
   }
 });
 
-test('the guard starts a program only if a packet was denied, and reports the same without koffi', async (t) => {
+test('the guard starts a program only if a packet was denied', async (t) => {
   const { directory, guard, machine, neighbor, start } = await arrange(t);
   await guard.end('SIGTERM');
   await echo(machine, [5432]);
@@ -418,17 +416,14 @@ test('the guard starts a program only if a packet was denied, and reports the sa
   writeFileSync(join(directory, 'nft'), `#!/bin/sh\necho "$*" >> ${calls}\nexec ${nft} "$@"\n`, { mode: 0o755 });
   const setsRead = () => readFileSync(calls, 'utf8').match(/list set/g)?.length ?? 0;
 
-  for (const env of [{}, withoutKoffi]) {
-    await machine.shell('nft flush ruleset');
-    const { apply, ask, guard } = await start({ ...env, PATH: `${directory}:${process.env.PATH}` });
-    await apply(planOf({}));
-    const before = setsRead();
-    for (let asked = 0; asked < 3; asked++) t.deepEqual((await ask()).knocks, []);
-    t.is(setsRead() > before, env === withoutKoffi);
-    await surprises(neighbor, [{ ...db, passes: false }]);
-    t.like((await ask()).knocks, [{ door: 1, sender: '10.1.0.2' }]);
-    await guard.end('SIGTERM');
-  }
+  await machine.shell('nft flush ruleset');
+  const { apply, ask } = await start({ PATH: `${directory}:${process.env.PATH}` });
+  await apply(planOf({}));
+  const before = setsRead();
+  for (let asked = 0; asked < 3; asked++) t.deepEqual((await ask()).knocks, []);
+  t.is(setsRead(), before);
+  await surprises(neighbor, [{ ...db, passes: false }]);
+  t.like((await ask()).knocks, [{ door: 1, sender: '10.1.0.2' }]);
 });
 
 test('one command opens the machine, with or without a guard, until another closes it', async (t) => {

@@ -32,7 +32,6 @@ test('verify observes what the intention promises to each machine and user, and 
     await Promise.all([verify(app, alice), verify(app, bob), verify(data, 0), verify(data, bob), verify(data, carol)]),
     [admitted, refused, admitted, refused, admitted],
   );
-  t.regex(await verify(app, bob, { NODE_OPTIONS: '--no-addons' }), /^1 refused - not tested: without koffi/);
   t.regex(await world.run('intention verify db'), /refused +refused +ok/, 'a core node is a stranger too');
   // The confirmations of a change carry all that the guards have noted.
   await world.run('intention allow 10.9.0.0/24 db --timeout=60s');

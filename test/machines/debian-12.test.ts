@@ -1,4 +1,4 @@
-// The guides on Debian 12 with ifupdown, dhclient, a plain resolv.conf and nftables.service, beginning with 0.6.0.
+// The guides on Debian 12 with ifupdown, dhclient, a plain resolv.conf and nftables.service, beginning with 0.7.0.
 
 import { commandsOf } from '../docs/page-commands.ts';
 import { viewOf } from './bystanders.ts';
@@ -22,7 +22,7 @@ const settings = `find /etc -type f ! -name resolv.conf -exec md5sum {} + | sort
 const ours = '127.0.86.1 127.0.86.2 127.0.86.3';
 const servers = `awk '/^nameserver/ { printf "%s ", $2 }' /etc/resolv.conf`;
 
-step('a host of 0.6.0 is upgraded, and its saved firewall has the old table', async (t, site) => {
+step('a host of 0.7.0 is upgraded, and its saved firewall has the old table', async (t, site) => {
   const { guest } = site;
   await guest.shell('apt install -y ./older.deb');
   await site.join();
@@ -46,7 +46,7 @@ step("with the package, dnsmasq comes before the network's name server", async (
   t.is(await site.guest.shell(servers), `${ours} ${outsideAddress}`);
 });
 
-step('doctor reports the set-up of 0.6.0, and the upgrade notes replace it', async (t, site) => {
+step('doctor reports the set-up of 0.7.0, and the command replaces it', async (t, site) => {
   await site.guest.shell(`rollcall resolver setup --undo; ${olderSetup}`);
   await repairsOlderSetup(t, site);
   t.is(await site.guest.shell(servers), `${ours} ${outsideAddress}`);

@@ -1,7 +1,7 @@
-// The guides on Debian 13 with systemd-networkd, systemd-resolved, Docker with Compose, and ufw, beginning with 0.6.0.
+// The guides on Debian 13 with systemd-networkd, systemd-resolved, Docker with Compose, and ufw, beginning with 0.7.0.
 // The machine's name is not in /etc/hosts.
 
-import { boxImage, harmsNobody, keepsPromises, reachesWeb, repairsOlderSetup } from './promises.ts';
+import { boxImage, harmsNobody, keepsPromises, reachesWeb } from './promises.ts';
 import { debian13 } from './recipes.ts';
 import { firstStart, stepsOn } from './site.ts';
 
@@ -15,18 +15,16 @@ const compose = `services:
     restart: always
     stop_signal: SIGKILL`;
 
-step("the set-up of 0.6.0 takes the address of the machine's name", async (t, site) => {
+step('the package of 0.7.0 sets the machine up', async (t, site) => {
   await site.guest.shell(`apt install -y ./older.deb; ${boxImage('docker')}`);
   await site.join();
   await site.rememberView('docker');
   t.regex(await site.follow(firstStart, 3), /^systemd-resolved forwards/m);
   await site.follow('guides/virtual-addresses');
-  t.regex(await site.guest.shell('getent ahostsv4 $(hostname)'), /^169\.254\.255\.86 /);
 });
 
-step('doctor reports that after the upgrade, and the upgrade notes repair it', async (t, site) => {
+step('the upgrade harms nobody', async (t, site) => {
   await site.guest.shell('apt install -y ./rollcall.deb');
-  await repairsOlderSetup(t, site);
   await harmsNobody(t, site);
 });
 

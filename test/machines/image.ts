@@ -4,7 +4,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { cached } from '../harness/download-cache.ts';
-import { buildRelease, releaseDirectory, releaseWithOldSetup } from '../harness/releases.ts';
+import { buildRelease, lastRelease, releaseDirectory } from '../harness/releases.ts';
 
 export interface Recipe {
   readonly suite: 'bookworm' | 'trixie' | 'forky';
@@ -41,11 +41,11 @@ export async function imageOf({ downloads, packages, settings, suite }: Recipe):
     mkfs.ext4 -q -d root disk 4G; rm -rf root`);
 }
 
-/** The path of the Debian package of 0.6.0. */
+/** The path of the Debian package of the last release. */
 export async function olderPackage(): Promise<string> {
-  await buildRelease(releaseWithOldSetup);
+  await buildRelease(lastRelease);
   const flags = '--only deb --arch x64 --fast --out "$PWD/packages"';
-  const built = await cached(`npm --prefix '${releaseDirectory(releaseWithOldSetup)}' run package -- ${flags}`);
+  const built = await cached(`npm --prefix '${releaseDirectory(lastRelease)}' run package -- ${flags}`);
   return debIn(join(built, 'packages'));
 }
 

@@ -61,14 +61,14 @@ export async function findsLargeService(t: ExecutionContext, { guest }: Site, by
   t.is(await guest.shell(`./musl $(yes ${small} | head -50) | sort -u`), `${small}: ${guestAddress}`);
 }
 
-/** Runs the `resolver setup` of 0.6.0. */
+/** Runs the `resolver setup` of 0.7.0. */
 export const olderSetup = 'dpkg-deb -x older.deb older; older/usr/bin/rollcall resolver setup';
 
-/** Follows the upgrade notes on a machine that 0.6.0 has set up. */
+/** Follows the changelog on a machine that 0.7.0 has set up. */
 export async function repairsOlderSetup(t: ExecutionContext, site: Site): Promise<void> {
-  t.regex((await site.guest.run('rollcall doctor')).stdout, /^warning +resolver: .* is of 0\.6\.0/m);
-  await site.follow('reference/upgrading: From 0.6.0');
-  t.notRegex((await site.guest.run('rollcall doctor')).stdout, /of 0\.6\.0/);
+  t.regex((await site.guest.run('rollcall doctor')).stdout, /^warning +resolver: .* is of 0\.7\.0/m);
+  await site.guest.shell('rollcall resolver setup');
+  t.notRegex((await site.guest.run('rollcall doctor')).stdout, /of 0\.7\.0/);
   t.notRegex(await site.guest.shell('ip address'), /169\.254/);
 }
 

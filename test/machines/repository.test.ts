@@ -1,4 +1,4 @@
-// The life of the package on Debian 12, from a signed repository. The machine begins with a package file of 0.6.0.
+// The life of the package on Debian 12, from a signed repository. The machine begins with a package file of 0.7.0.
 
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -13,7 +13,7 @@ const installed = 'dpkg-query --show rollcall | cut -f2';
 const callsWeb = `${curl} 127.0.0.1:8500/v1/health/service/web?passing | grep -o '"Port":8080'`;
 let pool: string;
 
-step('apt refuses a changed package, and the host of 0.6.0 goes on', async (t, site) => {
+step('apt refuses a changed package, and the host of 0.7.0 goes on', async (t, site) => {
   const { guest } = site;
   await guest.shell('apt install -y ./older.deb');
   await site.join();
@@ -27,7 +27,7 @@ step('apt refuses a changed package, and the host of 0.6.0 goes on', async (t, s
 
   writeFileSync(path, original);
   t.regex(stderr, /Hash Sum mismatch/);
-  t.deepEqual([code, await guest.shell(installed)], [100, '0.6.0']);
+  t.deepEqual([code, await guest.shell(installed)], [100, '0.7.0']);
   await guest.soon(callsWeb);
 });
 
@@ -40,8 +40,8 @@ step('apt upgrades the running host, which keeps its service', async (t, site) =
 });
 
 step('apt goes back to the earlier release', async (t, { guest }) => {
-  await guest.shell('apt install -y --allow-downgrades rollcall=0.6.0');
-  t.is(await guest.shell(installed), '0.6.0');
+  await guest.shell('apt install -y --allow-downgrades rollcall=0.7.0');
+  t.is(await guest.shell(installed), '0.7.0');
   await guest.soon(callsWeb);
 });
 

@@ -15,7 +15,7 @@ import {
 import { examples, offlinePackages } from '../docs/example-packages.ts';
 import { debianRoot, offlineNpm, windowsNode, wineSystem } from '../harness/download-cache.ts';
 import { pathOf } from '../harness/installed.ts';
-import { buildRelease, lastRelease, releaseWithOldSetup, releaseWithoutAuth } from '../harness/releases.ts';
+import { buildRelease, lastRelease, refusedRelease } from '../harness/releases.ts';
 import { imageOf, olderPackage } from '../machines/image.ts';
 import { debian12, debian13, debian14, likeRhel } from '../machines/recipes.ts';
 import { buildTools, commandOf, type XdsProgram } from '../proxy/xds/programs.ts';
@@ -60,14 +60,13 @@ const downloads: readonly Download[] = [
   row('the parts for arm64', /^machines\/arm64$/, builds, () => packageParts('arm64')),
   row("npm's packages", /^smoke\/(packages|install)$/, true, offlineNpm),
   row('the last release', /^upgrade\/rolling/, hasHistory, () => buildRelease(lastRelease)),
-  row('release 0.6.0', /^intentions\/calls-via/, hasHistory, () => buildRelease(releaseWithOldSetup)),
-  row('the release 0.1.0', /^cluster\/older-member$/, hasHistory, () => buildRelease(releaseWithoutAuth)),
+  row('release 0.6.0', /^(intentions\/calls-via|upgrade\/refused)/, hasHistory, () => buildRelease(refusedRelease)),
   row('Node.js for Windows', /^smoke\/windows$/, hasGuests, windowsNode),
   row('Wine', /^smoke\/windows$/, hasGuests, wineSystem),
   row('a Debian for one container', /^smoke\/booted-(debian|guard)$/, hasContainers, () => debianRoot('host')),
   row('a Debian for a fleet', /^smoke\/booted-(drains|fleet|image)$/, hasContainers, () => debianRoot('fleet')),
   row(
-    'the package of 0.6.0',
+    'the package of the last release',
     /^(machines\/(debian-1[23]|like-rhel|repository)|smoke\/booted-fleet)/,
     hasGuests || hasContainers,
     olderPackage,

@@ -47,7 +47,7 @@ test('each tier keeps its budget of processor time', (t) => {
 test('npm test has tests of every part, and runs the main job', (t) => {
   const quick = rowsOf(rows, ['quick']).map(({ file }) => file);
   const parts =
-    'access agent bin cli common contract dashboard deploy dns docs network proxy registry server simulation sync ui';
+    'access agent bin cli common contract dashboard deploy dns docs network proxy registry server simulation sync';
   for (const part of parts.split(' '))
     t.true(
       quick.some((file) => file.startsWith(`${part}/`)),

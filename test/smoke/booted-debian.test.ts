@@ -109,18 +109,15 @@ testUnless(missingBuilder ?? (await missingMachine()))('the package works on a b
   await succeed('systemctl stop rollcall-host');
   t.is(await created(), '');
 
-  // A core node that runs as the host's user, as in 0.3.0, and a host that uses its Unix socket.
-  const dropIn = '/etc/systemd/system/rollcall-server.service.d/old.conf';
+  // A host that uses the Unix socket of the core node.
   const socket = 'unix:///run/rollcall/server/etcd.sock';
-  await succeed(`mkdir $(dirname ${dropIn}) && printf '[Service]\\nUser=rollcall\\nGroup=rollcall\\n' > ${dropIn}`);
   await succeed(`echo ROLLCALL_LISTEN_CLIENT_URLS=http://127.0.0.1:2379,${socket} >> /etc/rollcall/rollcall.env`);
   await succeed('echo ROLLCALL_ADVERTISE_CLIENT_URLS=http://127.0.0.1:2379 >> /etc/rollcall/rollcall.env');
   await succeed('systemctl daemon-reload && systemctl restart rollcall-server');
-  await succeed(`cp -a /var/lib/rollcall/server /var/lib/rollcall/server.old && rm ${dropIn}`);
   await succeed('apt-get install -y --reinstall /srv/next.deb && systemctl start rollcall-backup');
   const asHost = 'setpriv --reuid rollcall --regid rollcall --init-groups';
   t.is(await succeed(`${asHost} rollcall --endpoints ${socket} get a`), 'a\nb\n');
-  for (const path of ['/var/lib/rollcall/server', '/var/lib/rollcall/server.old', '/var/lib/rollcall-backups']) {
+  for (const path of ['/var/lib/rollcall/server', '/var/lib/rollcall-backups']) {
     t.regex((await run(`${asHost} ls ${path}`)).stderr, /Permission denied/);
     t.regex((await run(`${asHost} mv ${path} ${path}.moved`)).stderr, /Permission denied/);
   }

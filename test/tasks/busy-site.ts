@@ -27,8 +27,8 @@ import {
   type TxnRequest,
 } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { MemberAnnouncements } from '../../host/member-announcements.ts';
 import { HostRegistry } from '../../registry/host-registry.ts';
+import { MemberAnnouncements } from '../../registry/member-announcements.ts';
 import { Registrar } from '../../registry/publish/registrar.ts';
 import { aclKey, aclModeRecord } from '../../registry/records/access/acl-records.ts';
 import type { RecordKind } from '../../registry/records/declaration.ts';

@@ -2,7 +2,8 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { rulesetOf, scriptOf } from '../../network/intentions/guard/ruleset.ts';
+import { scriptOf } from '../../network/intentions/guard/nft-table.ts';
+import { rulesetOf } from '../../network/intentions/guard/ruleset.ts';
 import { emptyPlan } from '../../network/intentions/plan.ts';
 import { eventually } from '../harness/eventually.ts';
 import { IsolatedMachine, missingIsolation } from '../harness/isolated-machine.ts';

@@ -46,11 +46,12 @@ export class TokenUpkeep {
 
 /** Lists the members, because every user may do that. */
 export function showToMembers(
-  endpoints: readonly Pick<Endpoint, 'address' | 'otherClusterId' | 'state'>[],
+  endpoints: readonly Endpoint[],
   token: string,
   { dial, metadata }: { readonly dial: Dial; readonly metadata: ReadonlyMap<string, string> },
+  isForeign: (endpoint: Endpoint) => boolean = () => false,
 ): Promise<unknown>[] {
-  const usable = endpoints.filter(({ otherClusterId, state }) => otherClusterId === undefined && state !== 'failed');
+  const usable = endpoints.filter((each) => !isForeign(each) && each.state !== 'failed');
   const call = { timeoutMs, metadata: new Map([...metadata, ['token', token]]) };
   return (endpoints.length === 1 ? [] : usable).map(async ({ address }) => {
     const connection = dial(address);

@@ -23,6 +23,7 @@ const retryLearnedMs = 5_000;
 
 export interface LeaderRouteOptions {
   readonly pool: EndpointPool;
+  readonly memberOf: (endpoint: Endpoint) => bigint | undefined;
   readonly service: Pick<Service, 'status'>;
   readonly clock: Clock;
 }
@@ -48,10 +49,14 @@ export class LeaderRoute {
       return undefined;
     }
     // Several endpoints may lead to the same member: a second connection would be one more to lose.
-    if (this.#options.pool.inUse?.memberId === this.#leaderId) return undefined;
+    const {
+      memberOf,
+      pool: { inUse },
+    } = this.#options;
+    if ((inUse && memberOf(inUse)) === this.#leaderId) return undefined;
     // Those from the settings come first.
-    const endpoint = endpoints.find(({ memberId }) => memberId === this.#leaderId);
-    if (endpoint === undefined) for (const each of endpoints) if (each.memberId === undefined) each.probe();
+    const endpoint = endpoints.find((each) => memberOf(each) === this.#leaderId);
+    if (endpoint === undefined) for (const each of endpoints) if (memberOf(each) === undefined) each.probe();
     if (endpoint !== undefined && this.#mayConnect(endpoint)) endpoint.connect();
     const client = endpoint?.silence.isSilent ? undefined : endpoint?.client;
     return endpoint === undefined || client === undefined ? undefined : { endpoint, client };

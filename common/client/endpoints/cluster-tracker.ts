@@ -10,7 +10,8 @@ import { Task, type TaskEnvironment } from '../../runtime/tasks/task.ts';
 import { inBackground } from '../../wire/api/background-call.ts';
 import type { Member, MemberListResponse } from '../../wire/api/generated/messages.ts';
 import type { Service } from '../../wire/api/generated/service.ts';
-import type { ClusterGuard, KnownCluster } from './cluster-guard.ts';
+import type { KnownCluster } from './cluster-choice.ts';
+import type { ClusterGuard } from './cluster-guard.ts';
 import type { Endpoint } from './endpoint.ts';
 import { type EndpointAddress, parseEndpoints, type Scheme } from './endpoint-address.ts';
 import type { EndpointPool } from './endpoint-pool.ts';
@@ -153,7 +154,7 @@ export class ClusterTracker {
       this.#learnedBefore = this.#learned;
       this.#learned = endpoints;
       this.#updatePool();
-      this.#save(guard.cluster?.id);
+      this.#save(guard.choice.cluster?.id);
     }
     pool.preferConfigured();
     if (this.#options.keepsStandby) pool.keepStandby();
@@ -194,16 +195,16 @@ export class ClusterTracker {
     }
     this.#learned = last.endpoints.length === 0 ? [] : parseEndpoints(last.endpoints, bareScheme);
     this.#updatePool();
-    guard.cluster = { id: last.clusterId, endpoint: `${last.endpoints[0]} (in the last run)` };
-    for (const endpoint of pool.endpoints) {
-      if (last.endpoints.includes(endpoint.address.url)) endpoint.clusterId = last.clusterId;
-    }
+    guard.choice.restore(
+      { id: last.clusterId, endpoint: `${last.endpoints[0]} (in the last run)` },
+      pool.endpoints.filter(({ address }) => last.endpoints.includes(address.url)),
+    );
   }
 
   #save(clusterId: bigint | undefined): void {
     const { memory, pool } = this.#options;
     if (memory === undefined || clusterId === undefined) return;
-    const verified = pool.endpoints.filter((endpoint) => endpoint.clusterId === clusterId);
+    const verified = pool.endpoints.filter((endpoint) => this.#options.guard.choice.clusterOf(endpoint) === clusterId);
     const urls = [...verified.map(({ address }) => address), ...this.#learned].map(({ url }) => url);
     const cluster = { configured: this.#configuredNames(), clusterId, endpoints: [...new Set(urls)].sort() };
     const text = `${cluster.configured} ${clusterId} ${cluster.endpoints}`;

@@ -68,12 +68,6 @@ export class Endpoint {
   readonly #backoff: Backoff;
   isLearned: boolean;
   state: EndpointState = 'idle';
-  /** The cluster to which it led when it was last ready. */
-  clusterId: bigint | undefined;
-  /** The member to which it led when it was last inspected. */
-  memberId: bigint | undefined;
-  /** The cluster because of which it is refused. */
-  otherClusterId: bigint | undefined;
   /** The error of the last failure; undefined once the endpoint is ready again. */
   error: Error | undefined;
   /** When it last failed, on the monotonic clock. */

@@ -5,7 +5,7 @@
 import type { Hello, InstanceDetails, ServiceDetails } from '../../messages.ts';
 import { type AgentAccess, agentCommand } from './agent-command.ts';
 
-export interface InstanceAction {
+export interface OfferedAction {
   readonly name: string;
   /** On the button that carries it out. */
   readonly confirm: string;
@@ -19,7 +19,7 @@ export interface InstanceAction {
 }
 
 export interface Possibilities {
-  readonly actions: readonly InstanceAction[];
+  readonly actions: readonly OfferedAction[];
   /** To be typed on the host of the instance; empty if the page can do the same. */
   readonly commands: readonly string[];
 }
@@ -80,7 +80,7 @@ function pathOf(verb: string, service: string, slot: string): string {
 /** Out of the answers on purpose already, or without a record. */
 const undrainable: ReadonlySet<string> = new Set(['maintenance', 'held']);
 
-function drainActions(service: string, { id, slot, state }: Subject): InstanceAction[] {
+function drainActions(service: string, { id, slot, state }: Subject): OfferedAction[] {
   if (state === 'draining') {
     const path = pathOf('resume', service, slot);
     return [{ name: 'Undo the drain', confirm: 'Put it back', method: 'POST', path, isUndo: true }];
@@ -89,7 +89,7 @@ function drainActions(service: string, { id, slot, state }: Subject): InstanceAc
   return [{ name: 'Drain', confirm: `Drain ${id}`, method: 'POST', path: pathOf('drain', service, slot) }];
 }
 
-function removal(service: string, { id, slot }: Subject): InstanceAction {
+function removal(service: string, { id, slot }: Subject): OfferedAction {
   return {
     name: 'Remove',
     confirm: `Remove ${id}`,
@@ -100,7 +100,7 @@ function removal(service: string, { id, slot }: Subject): InstanceAction {
 }
 
 /** The same for all instances of a node, also for those that it registers later. */
-export function nodeAction(node: string, isDrained: boolean): InstanceAction {
+export function nodeAction(node: string, isDrained: boolean): OfferedAction {
   const path = `data/node/${isDrained ? 'resume' : 'drain'}?${new URLSearchParams({ node })}`;
   return isDrained
     ? { name: 'Undo the drain', confirm: 'Put the node back', method: 'POST', path, isUndo: true }

@@ -7,7 +7,7 @@ import type { InstanceDetails, ServiceDetails } from '../../messages.ts';
 import { ask } from '../browser/server.ts';
 import { agentAccess, hello } from '../browser/state.ts';
 import { agentCommandNote } from '../model/agent-command.ts';
-import { type InstanceAction, possibilities } from '../model/instance-actions.ts';
+import { type OfferedAction, possibilities } from '../model/instance-actions.ts';
 import { line } from '../model/shown-text.ts';
 import { Command } from './command.tsx';
 
@@ -37,12 +37,12 @@ export function Actions({ service, instance, may }: ActionsProps) {
 }
 
 interface ConfirmedActionsProps {
-  readonly actions: readonly InstanceAction[];
+  readonly actions: readonly OfferedAction[];
   readonly children?: ComponentChildren;
 }
 
 export function ConfirmedActions({ actions, children }: ConfirmedActionsProps) {
-  const [chosen, choose] = useState<InstanceAction | undefined>(undefined);
+  const [chosen, choose] = useState<OfferedAction | undefined>(undefined);
   const [problem, setProblem] = useState('');
   const box = useRef<HTMLDivElement>(null);
   const hasChosen = useRef(false);

@@ -10,17 +10,8 @@ import { parseJson } from '../../../common/runtime/json-in.ts';
 import { type ListedTable, listSet, listTable, loadScript } from '../../nft/nft.ts';
 import { readPortSet } from '../../nft/port-sets.ts';
 import type { DeniedPacket, FirewallRule, Lead, Sender } from '../plan.ts';
-import {
-  leadsOf,
-  notedSeconds,
-  notesOf,
-  portsOf,
-  type Ruleset,
-  scriptOf,
-  sendersMax,
-  table,
-  tokensOf,
-} from './ruleset.ts';
+import { type Ruleset, recordedSeconds, scriptOf, sendersMax, table } from './nft-table.ts';
+import { natSetsOf, newsSets, portsOf, senderSetsOf, tokensOf } from './ruleset.ts';
 
 const sender = v.union([v.number(), v.string()]);
 /** `expires` is in seconds. */
@@ -83,20 +74,20 @@ function isSame({ chains }: Ruleset, listed: ListedTable | undefined): boolean {
 
 /** The refused senders at the doors whose ports have had one within `withinMs`. */
 export async function readDeniedPackets(doors: readonly FirewallRule[], withinMs: number): Promise<DeniedPacket[]> {
-  const ageOf = ({ expires = 0 }: Element): number => Math.max(0, notedSeconds - expires - 1) * 1_000;
-  const knocks: DeniedPacket[] = [];
-  const ages = new Map((await readPortSet(table, 'knocked')).map((each) => [each.val, ageOf(each)]));
+  const ageOf = ({ expires = 0 }: Element): number => Math.max(0, recordedSeconds - expires - 1) * 1_000;
+  const denials: DeniedPacket[] = [];
+  const ages = new Map((await readPortSet(table, newsSets.denied)).map((each) => [each.val, ageOf(each)]));
   const detours = doors.flatMap((door) => (door.detour?.machines.length ? { ...door, id: door.detour.id } : []));
   const outside = doors.flatMap((door) => (door.via ? { ...door, id: door.via.id } : []));
   for (const [door, same] of Map.groupBy([...doors, ...detours, ...outside], ({ id }) => id)) {
     const ageMs = Math.min(...portsOf(same).flatMap((port) => ages.get(port) ?? []));
-    for (const name of ageMs < withinMs ? notesOf(door) : []) {
+    for (const name of ageMs < withinMs ? senderSetsOf(door) : []) {
       const senders = await elementsOf(name);
-      for (const each of senders) knocks.push({ door, sender: senderOf(each.val as Sender), ageMs: ageOf(each) });
-      if (senders.length >= sendersMax) knocks.push({ door, ageMs });
+      for (const each of senders) denials.push({ door, sender: senderOf(each.val as Sender), ageMs: ageOf(each) });
+      if (senders.length >= sendersMax) denials.push({ door, ageMs });
     }
   }
-  return knocks;
+  return denials;
 }
 
 /** `ports` names those of all leads. While they stay the same, `last` is returned, which saves two calls for each service. */
@@ -105,13 +96,13 @@ export async function readLeads(doors: readonly FirewallRule[], last?: Leads): P
   const ports =
     tokens.length === 0
       ? ''
-      : (await readPortSet(table, 'led'))
+      : (await readPortSet(table, newsSets.natTargets))
           .map(({ val }) => val)
           .sort()
           .join();
   if (ports === last?.ports) return last;
   for (const token of ports === '' ? [] : tokens) {
-    const [near = [], far = []] = await Promise.all(leadsOf(token).map(elementsOf));
+    const [near = [], far = []] = await Promise.all(natSetsOf(token).map(elementsOf));
     all.push(
       ...[...near.map(({ val }) => Number(val)), ...(far.length > 0 ? [0] : [])].map((port) => ({ token, port })),
     );

@@ -2,14 +2,15 @@
 // Rules act only on packets, so they neither end nor see a connection that is idle.
 
 import { hostNetwork } from '../../../common/host/host-network.ts';
-import { type Connection, closeConnections, connectionsAt } from '../../../common/linux/connections.ts';
+import { closeConnections, connectionsAt, type TcpConnection } from '../../../common/linux/connections.ts';
 import type { Endpoint } from '../../../registry/records/intentions/guard-records.ts';
 import { cannotClose, type DeniedPacket, endpointText, type FirewallRule, type Plan, type Sender } from '../plan.ts';
 import { ownAddressTest, Verdicts } from '../verdict.ts';
 import { type End, readTracked, resetForwarded, type Tracked } from './forwarded-connections.ts';
 import { readAnswered } from './kernel-table.ts';
+import { sendersMax } from './nft-table.ts';
 import { outsideRefusals } from './outside-peers.ts';
-import { portsOf, sendersMax } from './ruleset.ts';
+import { portsOf } from './ruleset.ts';
 
 const withoutConntrack =
   'cannot find or end the idle connections of containers; install the package conntrack, or conntrack-tools on RHEL';
@@ -24,7 +25,7 @@ interface Denied {
 }
 
 interface Sweep {
-  readonly knocks: DeniedPacket[];
+  readonly denials: DeniedPacket[];
   readonly closed: number;
   /** These two are as in `GuardStatus`. */
   readonly unclosed: readonly number[];
@@ -43,12 +44,12 @@ export async function closeDenied(given: Plan): Promise<Sweep> {
   const senders = new Map<number, Set<Sender>>();
   for (const { door, sender } of [...denied, ...forwarded])
     senders.set(door.id, (senders.get(door.id) ?? new Set<Sender>()).add(sender));
-  const knocks = [...senders].flatMap(([door, all]) =>
+  const denials = [...senders].flatMap(([door, all]) =>
     [...all].slice(0, sendersMax).map((sender) => ({ door, sender, ageMs: 0 })),
   );
   const unclosed = [...new Set(left.map(({ door }) => door.id))];
   const limitation = left.length > 0 ? cannotClose : tracked === undefined ? withoutConntrack : undefined;
-  return { knocks, closed: due.length - left.length, unclosed, limitation };
+  return { denials, closed: due.length - left.length, unclosed, limitation };
 }
 
 async function findDenied(plan: Plan, translated: readonly Tracked[]): Promise<Denied[]> {
@@ -59,7 +60,7 @@ async function findDenied(plan: Plan, translated: readonly Tracked[]): Promise<D
   const addresses = [...hostNetwork.addresses(), ...new Set(sockets.map(({ local }) => local.address))];
   const [verdicts, isOwn] = [new Verdicts(plan, addresses), ownAddressTest(addresses)];
   const ifOutside = outsideRefusals(hostNetwork);
-  const judge = async ({ local, peer, user }: Connection): Promise<Denied[]> => {
+  const judge = async ({ local, peer, user }: TcpConnection): Promise<Denied[]> => {
     const way = byEnd.get(keyOf({ place: local, peer }));
     const [dialed, reached] = [way?.client.peer, way?.server.place];
     const ofPeer = `src ${textOf(local)}:${local.port} and dst ${textOf(peer)}`;

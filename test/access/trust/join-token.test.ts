@@ -29,7 +29,12 @@ test('a token that is cut off or changed anywhere is refused', (t) => {
 
 test('a command does not repeat a token that is in the wrong place', async (t) => {
   const text = formatToken(token);
-  for (const argv of [['join', text], [text], ['--endpoints', text, 'member', 'list'], ['lease', 'revoke', text]]) {
+  for (const argv of [
+    ['join-token', text],
+    [text],
+    ['--endpoints', text, 'member', 'list'],
+    ['lease', 'revoke', text],
+  ]) {
     const { stderr, stdout } = await runToEnd(argv);
     t.regex(stderr, /\*\*\*|"roll\.\.\."/);
     t.false((stdout + stderr).includes(token.secret));

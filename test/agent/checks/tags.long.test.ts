@@ -121,7 +121,7 @@ test('a warning of the node keeps its instances, unless the policy says otherwis
   await webIs(`${port}`);
   t.is(await host.through('web.service'), 'hello');
   t.deepEqual(await host.json('/v1/health/service/web?passing'), [], 'as in Consul');
-  t.regex(await core.run('explain', 'web'), /1 of 2 answered.*warning +node check disk: 80 %.*look at the machine/s);
+  t.regex(await core.run('explain', 'web'), /1 of 2 available.*warning +node check disk: 80 %.*look at the machine/s);
 
   for (const [flags, ports, exported] of [
     [['--warning=skip'], 'ENODATA', /policy:\n +warning: skip\n$/],

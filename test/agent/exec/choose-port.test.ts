@@ -52,10 +52,11 @@ test('the tables of the kernel are read', (t) => {
    0: 0100007F:1F90 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 31337 1 0 100 0 0 10 0
    1: 0200A8C0:0016 0300A8C0:C350 01 00000000:00000000 00:00000000 00000000     0        0 31338 1 0 20 4 30 10 -1
 `;
-  t.deepEqual(parseSocketTable(tcp), [['31337', { address: '127.0.0.1', port: 8080 }]]);
+  t.like(parseSocketTable(tcp, 10), [{ inode: 31337, local: { address: '127.0.0.1', port: 8080 } }]);
+  t.like(parseSocketTable(tcp)[1], { state: 1, peer: { address: '192.168.0.3', port: 50_000 } });
   const row = (address: string) =>
     `\n 0: ${address}:0050 00000000000000000000000000000000:0000 0A 0:0 00:0 0 0 0 7 1 0 100 0 0 10 0`;
-  const address = (hex: string) => parseSocketTable(row(hex))[0]?.[1].address;
+  const address = (hex: string) => parseSocketTable(row(hex))[0]?.local.address;
   t.is(address('00000000000000000000000000000000'), '::');
   t.is(address('00000000000000000000000001000000'), '::1');
   t.is(address('B80D0120000000000000000005000000'), '2001:db8::5');

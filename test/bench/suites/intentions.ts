@@ -2,7 +2,7 @@
 // network namespace. Most callers are only records, and nothing is sent to their addresses.
 
 import { join } from 'node:path';
-import { table } from '../../../network/intentions/guard/ruleset.ts';
+import { table } from '../../../network/intentions/guard/nft-table.ts';
 import { type CallerRecord, callerKey } from '../../../registry/records/intentions/guard-records.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { missingIsolation } from '../../harness/isolated-machine.ts';

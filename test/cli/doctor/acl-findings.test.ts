@@ -6,7 +6,6 @@ import { AclTable } from '../../../access/acl/acl-table.ts';
 import { type AclFacts, aclFindings } from '../../../cli/doctor/acl-findings.ts';
 import { aclKey, aclVersionRecord } from '../../../registry/records/access/acl-records.ts';
 import type { LeaseRecord } from '../../../registry/records/leases/lease-record.ts';
-import type { ReaderRecord } from '../../../registry/records/reports/reader-record.ts';
 import { modeRow, policyRow, putRows, type Row, tokenRow } from '../../access/acl/records.ts';
 import { rollcallEndpoint } from '../../harness/endpoints.ts';
 import { eventually } from '../../harness/eventually.ts';
@@ -37,12 +36,6 @@ const lease = (node: string, release?: string, since = 0): LeaseRecord => ({
   ttlSeconds: 10,
   since,
   release,
-});
-const reader = (name: string, more: Partial<ReaderRecord> = {}): ReaderRecord => ({
-  name,
-  revision: 1,
-  ttlSeconds: 0,
-  ...more,
 });
 
 test('ACLs that are off are mentioned only if tokens wait during a move from Consul', (t) => {
@@ -80,20 +73,6 @@ test('a rule for a node must also cover the name under which the bridge exports 
   for (const rules of [['deny node a*'], ['deny node a', 'deny node a-rollcall'], ['write node a'], ['deny node b']]) {
     t.deepEqual(missed(...rules), []);
   }
-});
-
-test('old agents and DNS responders are a problem once ACLs are enforced', (t) => {
-  const fleet = {
-    leases: [lease('a'), lease('b'), lease('upgraded'), lease('upgraded', '0.3.0', 1)],
-    liveNodes: ['a', 'b', 'oldest', 'upgraded'],
-    readers: [reader('host on b'), reader('dns on c'), reader('proxy on c'), reader('dns on new', { remotes: [] })],
-  };
-  const old = 'these are older than 0.3.0, and ignore ACLs: agent on a, agent on oldest, dns on c, host on b';
-  t.deepEqual(lines([modeRow('enforce')], fleet), ['ok: they are enforced', `problem: ${old}`]);
-  t.deepEqual(lines([modeRow('log-only')], fleet), [
-    'warning: they are only logged, so nothing is denied',
-    `warning: ${old}`,
-  ]);
 });
 
 test('a cluster that does not say whether it has authentication gets no warning', (t) => {

@@ -3,7 +3,7 @@ import { absentHostFindings, nodeFindings } from '../../../cli/doctor/loss-findi
 
 test('a failure whose time is not known is not dated to the present', (t) => {
   const failed = { node: 'h1', end: 'expired', cause: 'its lease expired', since: undefined };
-  t.is(nodeFindings([failed as never], 1e12)[0]!.text, 'h1 has been gone since an unknown time: its lease expired');
+  t.is(nodeFindings([failed as never], 1e12)[0]!.text, 'h1 failed at an unknown time: its lease expired');
 });
 
 test('hosts that only an operator can remove are named while they are away', (t) => {

@@ -6,7 +6,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import test from 'ava';
 import type { Finding } from '../../../cli/doctor/finding.ts';
-import { backupFindings, releaseFindings } from '../../../cli/doctor/upkeep-findings.ts';
+import { backupFindings, oldProcessFindings, releaseFindings } from '../../../cli/doctor/upkeep-findings.ts';
 import { listedReleases } from '../../../cli/releases.ts';
 import type { Session } from '../../../cli/session.ts';
 import { productVersion } from '../../../common/version.ts';
@@ -35,7 +35,7 @@ test('the newest backup of all members counts, and an etcd has no finding', (t) 
   t.deepEqual(backupFindings([silent], dayMs), []);
 });
 
-test('mixed releases get a warning, but not hosts that may run the release of the members', (t) => {
+test('mixed releases get a warning', (t) => {
   const mixed = (member: string, host: string): string =>
     lines(
       releaseFindings([
@@ -45,7 +45,6 @@ test('mixed releases get a warning, but not hosts that may run the release of th
     );
   t.is(mixed('0.3.0', '0.3.1'), 'warning: 2 are in use: 0.3.0 on member a; 0.3.1 on host b');
   t.is(mixed('0.3.0', 'before 0.3.0'), 'warning: 2 are in use: 0.3.0 on member a; before 0.3.0 on host b');
-  t.is(mixed('0.2.0', 'before 0.3.0'), 'ok: only one is in use: 0.2.0');
 });
 
 test('a member that hangs, or has no usable URL, has no release in a list', async (t) => {
@@ -123,4 +122,14 @@ test('doctor, metrics and lists show the certificates, the last backup and the r
   t.regex(await doctor('backups'), /^ok: member default sent the last one at /);
   t.true(Date.parse(readFileSync(path('data/member/last-backup'), 'utf8').trim()) >= nowMs);
   await eventually('the metric follows the new certificate', async () => (await metrics(http)).includes(hostEnd(200)));
+});
+
+test('hosts and readers that are older than 0.7.0 are a problem', (t) => {
+  const hosts = Object.entries({ a: '0.6.0', b: '0.7.0', c: 'before 0.3.0', d: '0.10.0', e: '1.0.0' });
+  const readers = [{ name: 'host on a' }, { name: 'dns on f' }, { name: 'dns on g', knowsAliases: true }];
+  const found = oldProcessFindings(
+    hosts.map(([name, release]) => ({ kind: 'host', name, release })),
+    readers,
+  );
+  t.regex(lines(found), /^problem: these are older than 0\.7\.0.*: a, c, dns on f$/);
 });

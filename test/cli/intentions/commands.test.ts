@@ -148,7 +148,7 @@ test('verify says what it could not test, and enforce fails if a stranger gets i
   t.like([leak, JSON.parse(leak.stdout)], [{ exitCode: 1 }, { after: { mode: 'enforce' } }]);
   const forced = await run('intention mode db enforce --force', answering('alive'));
   t.deepEqual([forced.exitCode, /Warning: .*gets into one/.test(forced.stderr)], [0, true]);
-  for (const [reach, reason] of Object.entries({ unknown: /no result/, withheld: /koffi/ })) {
+  for (const [reach, reason] of Object.entries({ unknown: /no result/, withheld: /only Linux/ })) {
     const { exitCode, stderr, stdout } = await run('intention verify db', answering(reach));
     t.regex(stdout, reason);
     t.deepEqual([exitCode, /no port of db could be tested/.test(stderr)], [1, true]);
@@ -210,30 +210,4 @@ test('a deploy stops while a running host is not admitted at the new instance', 
   await filter(1_000_000);
   for (const command of ['service wait db new', 'service drain db one']) t.is((await run(command)).exitCode, 0);
   t.regex((await run('service drain db new')).stderr, /Warning: the split hides every available instance of db/);
-});
-
-test('a host that goes back to 0.4.0 loses the callers that it has filtered, and no others', async (t) => {
-  const { core, put } = await guardedSite(t);
-  const start = async (node, lease, release) => {
-    await put(`registry/leases/${node}~${lease}`, { node, holder: 'agent', ttlSeconds: 15, since: 1, release });
-    await put(`nodes/${node}`, {});
-  };
-  const filtering = { addresses: ['127.0.4.1'], filters: confirmed() };
-  await put('guard/callers/report/app-2', { addresses: ['127.0.3.1'], isWhole: true, filters: [] });
-  await start('app-2', 1, '0.4.0');
-  await start('a-upgraded', 2, '0.4.0');
-  await put('guard/callers/billing/a-upgraded', filtering);
-  await start('a-upgraded', 3, '0.5.0');
-  await put('registry/leases/app-2~5', {
-    node: 'a-upgraded',
-    holder: 'agent',
-    ttlSeconds: 15,
-    since: 2,
-    release: '0.4.0',
-  });
-  await start('app-1', 4, '0.4.0');
-  const callers = async () =>
-    (await core.run('get', '--prefix', '--keys-only', '/rollcall/guard/callers/')).match(/\w+\/[\w-]+$/gm);
-  await eventually('the withdrawal', async () => !(await callers()).includes('billing/app-1'));
-  t.deepEqual(await callers(), ['billing/a-upgraded', 'report/app-2']);
 });

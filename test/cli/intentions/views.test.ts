@@ -19,7 +19,7 @@ test('explain names the command that admits this machine, and all commands skip 
   t.notRegex(stdout, /refuses connections/, 'nothing listens, so a probe would have failed');
   await addUnguarded();
   await run('intention mode db enforce --force');
-  t.regex((await run('explain db')).stdout, /1 of 2 answered.*no guard protects.*rollcall guard.*REFUSES you/s);
+  t.regex((await run('explain db')).stdout, /1 of 2 available.*no guard protects.*rollcall guard.*REFUSES you/s);
   t.regex((await run('service resolve db')).stdout, /^127.0.1.1:\d+\n$/);
   t.like(JSON.parse((await run('service list -w json')).stdout), [{ passing: 1, total: 2 }]);
   await run('intention allow 127.0.0.1 db');

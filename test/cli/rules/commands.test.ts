@@ -113,7 +113,7 @@ test.serial('explain and resolve follow a split, and other commands still see hi
   await ok('service split web green=100 blue=0');
   t.is(await ok('service resolve web'), '127.0.0.1:2\n');
   t.is(await ok('service resolve web --tag blue'), '127.0.0.1:1\n');
-  t.regex(await ok('explain web'), /1 of 2 answered.*NOT ANSWERED\n {2}hidden by the split.*rules: split green=100/s);
+  t.regex(await ok('explain web'), /1 of 2 available.*NOT AVAILABLE\n {2}hidden by the split.*rules: split green=100/s);
   t.like(JSON.parse(await ok('explain web -w json')).instances[0], { hiddenBy: 'blue', verdict: { isServing: false } });
   t.notRegex(await ok('service show web -w json'), /isHidden/);
   await ok('del /rollcall/services/web/g');

@@ -196,17 +196,15 @@ test.serial('a job without its cluster gets SIGTERM, and then SIGKILL', async (t
   t.is((await job.ended).code, 75);
 });
 
-withShell('a job ends if its watchdog is killed, and without koffi', async (t) => {
+withShell('a job ends if its watchdog is killed', async (t) => {
   const { lock } = await site(t, 'etcd');
   const script = `(setsid sh -c 'echo worker $$; exec sleep 600' &); echo main $$; exec env -i sleep 600`;
-  for (const env of [{}, { NODE_OPTIONS: '--no-addons' }]) {
-    const job = spawnProgram(t, [...lock, 'door', '--', 'sh', '-c', script], env);
-    const [main, worker] = [await pidOf(t, job, 'main'), await pidOf(t, job, 'worker')];
-    await eventually('the last program', () => readFileSync(`/proc/${main}/comm`, 'utf8') === 'sleep\n');
-    process.kill(env.NODE_OPTIONS ? main : processEntry(main)!.parent, 'SIGKILL');
-    t.is((await job.ended).code, 255);
-    t.false(isRunning(main) || isRunning(worker));
-  }
+  const job = spawnProgram(t, [...lock, 'door', '--', 'sh', '-c', script]);
+  const [main, worker] = [await pidOf(t, job, 'main'), await pidOf(t, job, 'worker')];
+  await eventually('the last program', () => readFileSync(`/proc/${main}/comm`, 'utf8') === 'sleep\n');
+  process.kill(processEntry(main)!.parent, 'SIGKILL');
+  t.is((await job.ended).code, 255);
+  t.false(isRunning(main) || isRunning(worker));
 });
 
 const run = [...rollcall, 'run', '--endpoints=127.0.0.1:1', '--service=web', '--address=127.0.0.1', '--drain=0s'];

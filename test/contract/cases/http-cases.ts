@@ -23,7 +23,7 @@ const found = { header, kvs: [foo], count: '1' };
 const words = 'each gateway words this in its own way';
 const invalid = (message: string) => ({
   status: 400,
-  answer: { code: 3, message: `json: line 1 column ${message}` },
+  answer: { code: 3, message: `json: expected ${message}` },
   older: { because: words, status: 400 },
 });
 
@@ -88,19 +88,19 @@ export const httpCases: readonly HttpCase[] = [
     title: 'invalid base64',
     path: '/v3/kv/range',
     body: '{"key":"!!!"}',
-    ...invalid('8: etcdserverpb.RangeRequest.key: "!!!" is not base64'),
+    ...invalid('etcdserverpb.RangeRequest.key as base64 text, found "!!!"'),
   },
   {
     title: 'a number instead of bytes',
     path: '/v3/kv/range',
     body: '{"key":5}',
-    ...invalid('8: expected etcdserverpb.RangeRequest.key as base64 text, found 5'),
+    ...invalid('etcdserverpb.RangeRequest.key as base64 text, found 5'),
   },
   {
     title: 'a string that is not a number',
     path: '/v3/kv/range',
     body: '{"limit":"x"}',
-    ...invalid('10: etcdserverpb.RangeRequest.limit: "x" is not an integer'),
+    ...invalid('etcdserverpb.RangeRequest.limit as an integer of int64, found "x"'),
   },
   { title: 'a fraction', path: '/v3/kv/range', body: '{"limit":1.5}', status: 400 },
   { title: 'a number beyond int64', path: '/v3/kv/range', body: '{"limit":99999999999999999999}', status: 400 },

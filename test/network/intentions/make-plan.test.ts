@@ -1,5 +1,5 @@
 import test from 'ava';
-import { callsViaOf, checkCallsVia, ignoredViaGap } from '../../../network/intentions/calls-via.ts';
+import { callsViaOf, checkCallsVia } from '../../../network/intentions/calls-via.ts';
 import type { KnownService, MachineFacts } from '../../../network/intentions/facts.ts';
 import { containerGaps } from '../../../network/intentions/gaps.ts';
 import { outsideRefusals } from '../../../network/intentions/guard/outside-peers.ts';
@@ -269,12 +269,6 @@ test('an open connection is denied if its answers would leave by another interfa
   });
   const refusals = await Promise.all([remote, '10.0.1.2', '10.0.9.9'].map((peer) => ifOutside(door, peer)));
   t.deepEqual(refusals, [undefined, door, undefined]);
-});
-
-test('a guard that would ignore --calls-via is a gap, and no interface is confirmed', (t) => {
-  const { effects } = planned([offer()], placed, [], { via: viaWg0({ isIgnored: true }) });
-  t.deepEqual(effects.guarded, []);
-  t.like(effects.confirmed[0], { gaps: [ignoredViaGap], via: undefined });
 });
 
 test('a host says why --calls-via refuses the callers that follow the registry', (t) => {

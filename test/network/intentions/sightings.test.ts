@@ -10,7 +10,7 @@ function opened() {
   const log = { ...silentLogger, warn: (line: string) => void lines.push(line) };
   const sightings = new DeniedCallers({ clock: new SimulatedClock(), log, random: seededRandom(1) });
   const see = (service: string, user: number, lastMs = 0): boolean =>
-    sightings.add({ service, kind: 'user', who: String(user), name: '', callers: [], wasRefused: true, lastMs });
+    sightings.record({ service, kind: 'user', who: String(user), name: '', callers: [], wasRefused: true, lastMs });
   return { lines, see, sightings };
 }
 

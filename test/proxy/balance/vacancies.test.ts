@@ -14,7 +14,7 @@ import { testUnless } from '../../harness/tools.ts';
 import { type Registered, Registry } from '../routes/registry.ts';
 import { echoAs, exchange, openClient, routeOf, startServer } from '../routes/routed.ts';
 
-const withKernel = testUnless((await loadCLibrary()) === undefined ? 'needs koffi on Linux' : undefined);
+const withKernel = testUnless((await loadCLibrary()) === undefined ? 'needs Linux' : undefined);
 
 function watched() {
   const registry = new Registry(1, realClock);

@@ -12,7 +12,7 @@ import { eventually } from '../../harness/eventually.ts';
 import { nextEvent } from '../../harness/next-event.ts';
 import { testUnless } from '../../harness/tools.ts';
 
-const withKernel = testUnless((await loadCLibrary()) === undefined ? 'needs koffi on Linux' : undefined);
+const withKernel = testUnless((await loadCLibrary()) === undefined ? 'needs Linux' : undefined);
 
 test('a thousand bulk readers get equal shares of short turns, and a message never waits', (t) => {
   const atEnd: (() => void)[] = [];

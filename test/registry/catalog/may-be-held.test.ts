@@ -1,10 +1,10 @@
 import test from 'ava';
-import { mayBeHeld, patienceMs } from '../../../registry/catalog/may-be-held.ts';
+import { graceMs, mayBeHeld } from '../../../registry/catalog/may-be-held.ts';
 
 const seen = { kind: 'instance', revision: 20, isUnseen: false };
 const unseen = { ...seen, isUnseen: true };
 const read = (leases) => ({ kind: 'read', revision: 20, leases });
-const [empty, unkept] = [{ kind: 'empty name' }, { kind: 'unkept name' }];
+const [empty, unkept] = [{ kind: 'empty name' }, { kind: 'stale list' }];
 
 test('an instance may be held until the keeper has decided, or the reader has lost its patience', (t) => {
   const table = [
@@ -27,12 +27,12 @@ test('an instance may be held until the keeper has decided, or the reader has lo
 });
 
 test('a reader waits longest for an instance that it has, while there is a keeper', (t) => {
-  const seconds = (gap) => ['none', 'no room', 'expected', 'current'].map((state) => patienceMs(gap, state) / 1000);
+  const seconds = (gap) => ['none', 'no room', 'expected', 'current'].map((state) => graceMs(gap, state) / 1000);
   t.deepEqual(seconds(seen), [10, 10, 600, 600]);
   t.deepEqual(seconds(unseen), [10, 10, 600, 6]);
   for (const gap of [read(1), empty, unkept]) t.deepEqual(seconds(gap), [10, 10, 60, 60]);
   t.is(
-    patienceMs(seen, 'no room', () => true),
+    graceMs(seen, 'no room', () => true),
     600_000,
   );
 });

@@ -2,12 +2,15 @@ import test from 'ava';
 import { UndecidedNames } from '../../../registry/catalog/undecided-names.ts';
 
 /** Loads a snapshot whose directory lists web, and returns the names that are in doubt then. */
-function load(names, { hasKeeper = false, missed = [] } = {}) {
-  names.clear();
-  names.keeperIs(hasKeeper);
-  for (const name of ['', 'web']) names.listed(name);
-  for (const name of missed) names.missed(name);
-  names.settle(() => true);
+function load(names: UndecidedNames, { hasKeeper = false, missed = [] as string[], isNewStore = false } = {}) {
+  const changes = {
+    isSnapshot: true,
+    isNewStore,
+    listed: new Set(['', 'web']),
+    unlisted: new Set(),
+    vanished: new Set(missed),
+  };
+  names.apply(changes, { isKeeperCurrent: hasKeeper, hasInstances: () => true });
   return ['web', 'unlisted', 'unknown'].filter((label) => names.has(label));
 }
 
@@ -24,6 +27,5 @@ test('a reader that loads again without a keeper doubts only the names that some
   t.deepEqual(load(names, { missed: ['unlisted'] }), ['web', 'unlisted']);
   t.deepEqual(load(names), ['web', 'unlisted']);
   t.deepEqual(load(names, { hasKeeper: true, missed: ['unlisted'] }), []);
-  names.restarted();
-  t.deepEqual(load(names), ['web', 'unlisted', 'unknown']);
+  t.deepEqual(load(names, { isNewStore: true }), ['web', 'unlisted', 'unknown']);
 });

@@ -80,27 +80,12 @@ test('a deregistration is applied within seconds although the keeper has died', 
   t.deepEqual(reader.serving('web'), [2, 3, 4]);
 });
 
-test('other spellings are found, also new ones and under a keeper of version 0.2', async (t) => {
-  const { world, keeper, reader } = await fleet();
+test('other spellings are found, also new ones', async (t) => {
+  const { world, reader } = await fleet();
   t.deepEqual(await reader.ask('order-api'), [5]);
   world.put('WEB', 6);
   await world.clock.runFor(100);
   t.deepEqual(reader.serving('web'), [1, 2, 3, 4, 6]);
-  await world.clock.outcome(keeper.close());
-  world.etcd.put(keeperRecord.key(), '{"name":"older"}');
-  for (const [name, port] of [
-    ['Web', 7],
-    ['Old.Name', 8],
-  ] as const) {
-    world.put(name, port);
-    world.etcd.put(`/rollcall/registry/names/${name}`, '');
-  }
-  await world.clock.runFor(100);
-  t.deepEqual([await reader.ask('web'), await reader.ask('old-name')], [[1, 2, 3, 4, 6, 7], [8]]);
-  world.etcd.delete(keeperRecord.key());
-  world.keeper();
-  await world.clock.runFor(5_000);
-  t.deepEqual(await world.reader('used').ask('old-name'), [8]);
 });
 
 test('a node in another spelling is found in the list of all, which then has the changes', async (t) => {
@@ -127,17 +112,6 @@ test('an address is looked up without following anything, and its hint moves wit
   t.deepEqual([await at('10.1.0.2'), await at('10.9.9.9')], [[], ['host-2']]);
   t.deepEqual([world.etcd.watches, reader.registry.isWhole], [watches, false]);
   t.false(Object.keys(world.etcd.values).some((key) => key.includes('/addresses/0a010002/')));
-});
-
-test('a keeper adds the hints that one of version 0.2 has not written', async (t) => {
-  const { world, keeper, node, catalogFor } = await fleet();
-  await world.clock.outcome(keeper.close());
-  world.etcd.put(keeperRecord.key(), '{"name":"older"}');
-  world.etcd.put('/rollcall/registry/progress', String(node(7)));
-  world.etcd.delete(keeperRecord.key());
-  world.keeper();
-  await world.clock.runFor(5_000);
-  t.is((await catalogFor({ address: addressOctets('10.1.0.7')! }))?.node('host-7')?.address, '10.1.0.7');
 });
 
 test('one answer only reads its nodes, and the next one has them read again and watched', async (t) => {

@@ -404,7 +404,7 @@ test('what the keeper finds out at once about a silent instance is one entry', a
     [
       [slot('alive'), 'held', 'passing', 'passing', 'it answers'],
       [slot('alone'), 'expired', 'passing', undefined, ends.find((entry) => entry.slot === slot('alone'))?.cause],
-      [slot('dead'), 'expired', 'passing', undefined, 'its agent went silent, and it accepts no connections'],
+      [slot('dead'), 'expired', 'passing', undefined, 'its agent became unreachable, and it accepts no connections'],
     ],
   );
   await clock.outcome(first.close());

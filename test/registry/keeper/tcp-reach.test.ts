@@ -13,7 +13,7 @@ import { nextEvent } from '../../harness/next-event.ts';
 import { testUnless } from '../../harness/tools.ts';
 
 const library = await loadCLibrary();
-const noLibrary = library === undefined ? 'needs Linux and koffi' : undefined;
+const noLibrary = library === undefined ? 'needs Linux' : undefined;
 const hasIpv6 = Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === '::1'));
 const withLibrary = testUnless(noLibrary);
 

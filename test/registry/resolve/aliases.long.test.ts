@@ -144,7 +144,7 @@ test('nobody takes the intention of an alias for one that applies', async (t) =>
 });
 
 test('apply and export have aliases, with the checks of the command', async (t) => {
-  const { core, refused, run } = await shop(t);
+  const { refused, run } = await shop(t);
   const file = join(memoryDirectory(t), 'settings.yaml');
   writeFileSync(file, 'services: {bag: {alias-of: basket}, basket: {alias-of: cart}}');
   await refused(`apply -f ${file} --force`, /bag.alias-of: basket is an alias of cart/);
@@ -160,9 +160,4 @@ test('apply and export have aliases, with the checks of the command', async (t) 
   t.regex(await run('doctor').catch(({ message }) => message), /sack leads to car, which has no instance/);
   writeFileSync(file, 'services: {cart: {rules: {}}}');
   t.regex(await run(`apply -f ${file} --prune`), /alias of basket: no longer leads to cart/);
-
-  const lease = { node: 'aged', holder: 'agent', ttlSeconds: 10, since: 1, release: '0.6.0' };
-  await core.run('put', '/rollcall/registry/leases/aged~1', JSON.stringify(lease));
-  const { stderr } = await runToEnd([...core.flags(), 'service', 'alias', 'set', 'bag', 'cart']);
-  t.is(stderr, 'Warning: these hosts run a release before 0.7.0, and ignore aliases: aged\n');
 });

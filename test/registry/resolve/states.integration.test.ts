@@ -200,7 +200,7 @@ const ofCommands: Record<string, (asked: Case, world: World) => Promise<Outcome 
       `service resolve ${service}${tag ? ` --tag=${tag}` : ''}${way === 'named' ? ' --datacenter=dc2' : ''}`,
     );
     if (stdout !== '') return namesOf(stdout.match(/\d+$/gm)!.map(Number));
-    return /cannot tell/.test(stderr) ? 'unknown' : /has no passing instance/.test(stderr) ? 'absent' : stderr;
+    return /cannot tell/.test(stderr) ? 'unknown' : /has no available instance/.test(stderr) ? 'absent' : stderr;
   },
   /** It cannot name a tag or a datacenter, and counts the instances that are elsewhere. */
   async explain({ gets, service, tag, way }, { run }) {

@@ -77,7 +77,7 @@ async function failOver(t: ExecutionContext, farCore: string): Promise<void> {
   // An answer that took long to build may be sent for another 100 ms.
   await eventually('the remote answer', async () => (await here.ports()) === String(far));
   t.is(await ok('service resolve web'), `127.0.0.1:${far}\n`);
-  t.regex(await ok('explain web'), /^answered from dc2: dc1 has 0 of 1 passing since /);
+  t.regex(await ok('explain web'), /^served from dc2: dc1 has 0 of 1 passing since /);
   t.regex(
     await (await here.api('/metrics')).text(),
     /^rollcall_service_failed_over{datacenter="dc2",service="web"(,tag="")?} 1$/m,

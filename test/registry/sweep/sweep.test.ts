@@ -11,7 +11,8 @@ import { kvSweepRecord } from '../../../registry/records/kv/history-records.ts';
 import { dayMs, hourMs, overwritten } from '../../../registry/records/lifetimes.ts';
 import { recordKinds } from '../../../registry/records/record-kinds.ts';
 import { advanced, ageOf, formatCalendar, parseCalendar } from '../../../registry/sweep/calendar.ts';
-import { dueKeys, keyReader, Sweep, type SweepOptions } from '../../../registry/sweep/sweep.ts';
+import { dueKeys, keyReader } from '../../../registry/sweep/due-keys.ts';
+import { Sweep, type SweepOptions } from '../../../registry/sweep/sweep.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

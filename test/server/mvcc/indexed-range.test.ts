@@ -46,7 +46,7 @@ test('a response written from the index equals the one made from messages, whate
     }),
     { numRuns: 500 },
   );
-  t.true(indexed > 50, `${indexed} ranges were answered from the index`);
+  t.true(indexed > 50, `${indexed} ranges were served from the index`);
   await node.stop();
 });
 

@@ -21,7 +21,7 @@ const greeting: Greeting = {
   name: 'two',
   incarnation: 77n,
   protocol: { min: 1, max: 1 },
-  serverVersion: '0.1.0',
+  serverVersion: '0.7.0',
   membershipIndex: 10,
   logIndex: 40,
   peerUrls: ['http://10.0.0.2:2380', 'https://two.example:2380'],
@@ -30,7 +30,7 @@ const answer: HandshakeAnswer = {
   clusterId: 0xc1n,
   memberId: 1n,
   protocol: { min: 1, max: 1 },
-  serverVersion: '0.1.0',
+  serverVersion: '0.7.0',
 };
 const local: LocalView = {
   answer,

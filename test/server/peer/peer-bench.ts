@@ -25,7 +25,7 @@ async function start(id: bigint): Promise<Member> {
   const received = { count: 0 };
   const transport = new PeerTransport({
     self: { memberId: id, clusterId: 1n, name: `m${id}`, peerUrls: [] },
-    serverVersion: '0.1.0',
+    serverVersion: '0.7.0',
     logIndex: () => 0,
     clock: realClock,
     random: systemRandom,

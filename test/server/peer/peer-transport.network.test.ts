@@ -300,11 +300,11 @@ test('a frame above the size limit ends the connection of its sender', async (t)
     'X-Etcd-Cluster-ID: c1',
     'X-Server-From: 2',
     'X-Raft-To: 1',
-    'X-Server-Version: 0.1.0',
+    'X-Server-Version: 0.7.0',
     'X-PeerURLs: ',
     'X-Rollcall-Name: two',
     'X-Rollcall-Incarnation: 5',
-    'X-Rollcall-Protocol: 1',
+    'X-Rollcall-Protocol: 2',
     'X-Rollcall-Membership-Index: 0',
     'X-Rollcall-Log-Index: 0',
   ];

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { authProtocol, hexId } from '../../../server/peer/handshake.ts';
+import { hexId } from '../../../server/peer/handshake.ts';
 import { closeCode, messagesPath } from '../../../server/peer/peer-socket.ts';
 import type { SnapshotHeader } from '../../../server/peer/snapshot-codec.ts';
 import type { PeerSet } from '../../../server/peer/transport-options.ts';
@@ -274,33 +274,6 @@ test('another protocol version is refused by both', async (t) => {
     );
     t.is(member.log.of('warn', 'refused a peer')[0]!.fields.reason, 'incompatibleVersion');
   }
-});
-
-test('an older version is disconnected when authentication is enabled, and may return when it is disabled', async (t) => {
-  const cluster = new Cluster();
-  const one = cluster.start(1n);
-  const two = cluster.start(2n);
-  const old = cluster.start(3n, { protocol: { min: 1, max: 1 } });
-  for (const member of [one, two, old]) member.transport.setPeers(cluster.set([1n, 2n, 3n]));
-  await cluster.clock.runFor(1_000);
-  t.true(one.transport.send(3n, heartbeat(1)));
-
-  for (const member of [one, two]) member.transport.requireProtocol(authProtocol);
-  t.false(one.transport.send(3n, heartbeat(2)), 'at once');
-  await cluster.clock.runFor(60_000);
-  t.false(one.transport.send(3n, heartbeat(3)));
-  t.false(old.transport.send(1n, heartbeat(4)));
-  t.true(one.transport.send(2n, heartbeat(5)));
-  t.is(one.transport.connectedSinceMs(3n), undefined);
-  const why = /authentication is enabled, and the older member does not know it; upgrade that member/;
-  t.regex(String(one.log.of('warn', 'refused a peer')[0]!.fields.detail), why);
-  t.regex(String(one.log.of('warn', 'no connection to peer').at(-1)!.fields.reason), why);
-  t.regex(String(old.log.of('warn', 'no connection to peer').at(-1)!.fields.reason), why);
-
-  for (const member of [one, two]) member.transport.requireProtocol(1);
-  await cluster.clock.runFor(60_000);
-  t.true(one.transport.send(3n, heartbeat(6)));
-  t.true(old.transport.send(1n, heartbeat(7)));
 });
 
 test('a member that answers at another’s URL is not mistaken for it', async (t) => {

@@ -40,7 +40,7 @@ export class TestMember {
     this.id = id;
     this.transport = new PeerTransport({
       self: { memberId: id, clusterId: options.clusterId ?? 0xc1n, name: `m${id}`, peerUrls: options.peerUrls ?? [] },
-      serverVersion: '0.1.0',
+      serverVersion: '0.7.0',
       logIndex: () => options.logIndex ?? 0,
       clock,
       random: seededRandom(options.seed ?? Number(id)),

@@ -20,6 +20,7 @@ import {
 } from '../../../server/commands/generated/commands.ts';
 import type { PeerMessage } from '../../../server/peer/peer-message.ts';
 import type { MessageBody } from '../../../server/raft/message.ts';
+import { answerRenewals } from '../../../server/replica/renewal-batches.ts';
 import { TestNode, type TestNodeOptions, testBootstrap, testCall } from '../../harness/test-node.ts';
 
 type Said<Kind extends PeerMessage['kind']> = Extract<PeerMessage, { kind: Kind }>;
@@ -216,7 +217,7 @@ test('a new leader renews leases only after it has set the deadlines of all of t
     (answer) => (ttl = answer),
     () => {},
   );
-  await member.saidTo(leader, 'keepAlive');
+  await member.saidTo(leader, 'question');
   await member.elect();
   node.gates.open('write');
   await node.clock.runFor(300);
@@ -299,7 +300,7 @@ test('a renewal does not wait for a leader that has been replaced', async (t) =>
   const { node, third } = member;
   await member.hearEntry(5);
   const renewal = node.node.replica.renewLease(7n);
-  await member.saidTo(member.leader, 'keepAlive');
+  await member.saidTo(member.leader, 'question');
   const previous = node.node.raft.log.last;
   node.node.receive(third, {
     kind: 'append',
@@ -310,8 +311,8 @@ test('a renewal does not wait for a leader that has been replaced', async (t) =>
     to: node.node.identity.memberId,
     term: 6,
   });
-  const { id } = await member.saidTo(third, 'keepAlive');
-  node.node.receive(third, { kind: 'keepAliveDone', id, ttlSeconds: 15 });
+  const { id, name, body } = await member.saidTo(third, 'question');
+  node.node.receive(third, { kind: 'answer', id, name, error: '', body: await answerRenewals(body, () => 15) });
   t.is(await renewal, 15);
 });
 

@@ -164,20 +164,18 @@ test('an empty pointer is refused, and a missing store is not created again', as
   await t.throwsAsync(DataDirectory.prepare(root), { name: 'ForeignDataDirectory', message: /current does not name/ });
 });
 
-test('the pointer has its remark while authentication is on, also after a switch and a restart', async (t) => {
+test('a pointer with the remark of earlier releases names its store', async (t) => {
   const root = await newDirectory(t);
-  const pointer = () => readFile(path.join(root, 'member', 'state', 'current'), 'utf8');
+  const pointer = path.join(root, 'member', 'state', 'current');
   const directory = await DataDirectory.prepare(root);
   const old = await directory.openStore(openRocksdbStore);
   const next = await directory.beginNextStore();
   await (await openRocksdbStore({ path: next.path })).close();
-  await Promise.all([directory.switchTo(next.generation), directory.recordAuthentication(true)]);
+  await directory.switchTo(next.generation);
   await old.close();
-  t.is(await pointer(), '00000002 authentication on: needs 0.2.0\n');
+  await writeFile(pointer, '00000002 authentication on: needs 0.2.0\n');
   const restarted = await DataDirectory.prepare(root);
   const store = await restarted.openStore(openRocksdbStore);
   t.teardown(() => store.close());
   t.is(restarted.storePath, next.path);
-  await restarted.recordAuthentication(false);
-  t.is(await pointer(), '00000002\n');
 });

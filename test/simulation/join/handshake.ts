@@ -5,7 +5,7 @@ import { X509Certificate } from 'node:crypto';
 import { keyDigest } from '../../../access/trust/authority.ts';
 import { isIssuedTo } from '../../../common/tls/certificate-rules.ts';
 import { validityOf } from '../../../common/tls/validity.ts';
-import { pathLengthOf } from '../../../common/x509/certificate-fields.ts';
+import { oid, pathLengthOf } from '../../../common/x509/certificate-fields.ts';
 import { pemBlocks } from '../../../common/x509/pem-blocks.ts';
 
 export interface Verification {

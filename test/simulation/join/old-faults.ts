@@ -63,8 +63,8 @@ export const oldFaults: Readonly<Record<string, OldFault>> = {
     rule: /rule 5/,
     seed: 2,
     edits: [
-      [admitHost, 'const used = ', 'const used = signer ?? '],
-      [admitHost, 'request.uses ?? (', '('],
+      [admitHost, 'renew({ request }: HostCase', 'renew({ request, signer }: HostCase'],
+      [admitHost, 'request.uses ?? host.signer', 'signer'],
     ],
   },
   'evicted-learner-gives-up': {

@@ -9,7 +9,7 @@ import { chosenSeeds, inBatches, replayHint } from './seeds.ts';
 import { SimulatedStage } from './simulated-stage.ts';
 
 /** Without the C library, the proxy cannot tell every reset from an orderly end. */
-const test = testUnless((await loadCLibrary()) === undefined ? 'needs koffi on Linux' : undefined);
+const test = testUnless((await loadCLibrary()) === undefined ? 'needs Linux' : undefined);
 
 const batchSize = 50;
 /** By default, fail2ban bans after 5 failures in ten minutes, and MariaDB after 100 in a row. */

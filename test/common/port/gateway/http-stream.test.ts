@@ -111,11 +111,8 @@ test('a stream that fails later reports the error in its last line', async (t) =
 const malformed: [body: string, message: string][] = [
   ['nonsense', 'json: request 1 of the stream: expected an object, found "n"'],
   ['{"create_request":', 'json: request 1 of the stream: the input ends inside it'],
-  [
-    '{"create_request":{"key":true}}',
-    'json: line 1 column 26: expected etcdserverpb.WatchCreateRequest.key as base64 text, found true',
-  ],
-  ['{"create_request":{}]', 'json: line 1 column 21: expected "," or "}", found "]"'],
+  ['{"create_request":{"key":true}}', 'json: expected etcdserverpb.WatchCreateRequest.key as base64 text, found true'],
+  ['{"create_request":{}]', "json: Expected ',' or '}' after property value in JSON at position 20 (line 1 column 21)"],
 ];
 
 for (const [body, message] of malformed) {
@@ -138,7 +135,7 @@ test('one malformed request ends a working stream', async (t) => {
   t.deepEqual(lines(connection)[1], {
     error: {
       code: 3,
-      message: 'json: line 1 column 7: etcdserverpb.LeaseKeepAliveRequest.ID: "x" is not an integer',
+      message: 'json: expected etcdserverpb.LeaseKeepAliveRequest.ID as an integer of int64, found "x"',
       details: [],
     },
   });

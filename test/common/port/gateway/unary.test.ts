@@ -141,10 +141,10 @@ test('a request may have scheme and authority before the path, even unusual ones
 test('malformed JSON is 400 and says where', async (t) => {
   const server = await startServer(t);
   const bodies: [string, string][] = [
-    ['{', 'json: line 1 column 2: expected a field name in double quotes, found the end of the input'],
-    ['nonsense', 'json: line 1 column 1: expected etcdserverpb.PutRequest as an object, found nonsense'],
-    ['{"key":1}', 'json: line 1 column 8: expected etcdserverpb.PutRequest.key as base64 text, found 1'],
-    ['{"key":"Zg=="}\n{}', 'json: line 2 column 1: expected the end of the input, found an object'],
+    ['{', "json: Expected property name or '}' in JSON at position 1 (line 1 column 2)"],
+    ['nonsense', `json: Unexpected token 'o', "nonsense" is not valid JSON`],
+    ['{"key":1}', 'json: expected etcdserverpb.PutRequest.key as base64 text, found 1'],
+    ['{"key":"Zg=="}\n{}', 'json: Unexpected non-whitespace character after JSON at position 15 (line 2 column 1)'],
   ];
   for (const [body, message] of bodies) await refused(t, server, '/v3/kv/put', body, { status: 400, code: 3, message });
 });

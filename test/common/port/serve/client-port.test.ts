@@ -11,7 +11,7 @@ import { SimulatedClock } from '../../../harness/simulated-clock.ts';
 import { testUnless } from '../../../harness/tools.ts';
 import { base64, type RawConnection, rawConnection, startServer } from '../gateway/gateway-server.ts';
 
-const withKoffi = testUnless((await loadCLibrary()) === undefined ? 'needs koffi on Linux' : undefined);
+const withKoffi = testUnless((await loadCLibrary()) === undefined ? 'needs Linux' : undefined);
 
 interface Accepted {
   readonly side: 'http' | 'http2';

@@ -2,38 +2,40 @@ import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import test from 'ava';
 import { readEnvironmentFile } from '../../../common/files/environment-file.ts';
 import { FileProblem } from '../../../common/files/file-problem.ts';
-import {
-  decodePem,
-  decodeText,
-  encodedLike,
-  readUserBytes,
-  readUserBytesLater,
-} from '../../../common/files/user-file.ts';
+import { decodePem, decodeText, readUserBytes, readUserBytesLater } from '../../../common/files/user-file.ts';
 
 function savedForms(text: string): Buffer[] {
-  return ['\n', '\r\n', '\r']
-    .flatMap((end) => ['', '\ufeff'].map((mark) => mark + text.replaceAll('\n', end)))
-    .flatMap((each) => [Buffer.from(each), Buffer.from(each, 'utf16le'), Buffer.from(each, 'utf16le').swap16()]);
+  return ['\n', '\r\n'].flatMap((end) => {
+    const [plain, marked] = [text.replaceAll('\n', end), `\ufeff${text.replaceAll('\n', end)}`];
+    return [
+      Buffer.from(plain),
+      Buffer.from(marked),
+      Buffer.from(marked, 'utf16le'),
+      Buffer.from(marked, 'utf16le').swap16(),
+    ];
+  });
 }
 
-test('text is the same in every encoding and with every line end, and can be appended to', (t) => {
-  for (const bytes of savedForms('a: köln 😀\nb\n')) {
-    t.is(decodeText(Buffer.concat([bytes, encodedLike(bytes, 'c\n')])), 'a: köln 😀\nb\nc\n');
-  }
+test('text is the same with every byte order mark and line end', (t) => {
+  for (const bytes of savedForms('a: köln 😀\nb\n')) t.is(decodeText(bytes), 'a: köln 😀\nb\n');
+  t.is(decodeText(Buffer.from('\ufeffa\r\ufeffb\r')), 'a\nb\n');
 });
 
-test('Latin-1 is refused with its line, except in comments', (t) => {
-  const error = t.throws(() => decodeText(Buffer.from('a: 1\nb: köln\n', 'latin1')), { instanceOf: FileProblem });
-  t.regex(error.in('f'), /^f:2: is not UTF-8/);
-  t.notThrows(() => decodeText(Buffer.from('# köln\na: 1 # köln\n', 'latin1')));
-  t.throws(() => decodeText(Buffer.from('a: "x # köln"\n', 'latin1')));
-  t.throws(() => decodeText(Buffer.from('#köln\n', 'latin1')));
+test('any other encoding is refused with its cause', (t) => {
+  for (const [bytes, cause] of [
+    [Buffer.from('a: 1\nb: köln\n', 'latin1'), /^f:2: is not UTF-8/],
+    [Buffer.from('# köln\n', 'latin1'), /^f:1: is not UTF-8/],
+    [Buffer.from('a: 1', 'utf16le'), /^f: .*UTF-16 without a byte order mark/],
+    [Buffer.from('\ufeff\0a\0', 'utf16le'), /^f: .*UTF-32/],
+    [Buffer.from('\ufeffa: 1', 'utf16le').subarray(0, -1), /^f: is damaged UTF-16/],
+  ] as const)
+    t.regex(t.throws(() => decodeText(bytes), { instanceOf: FileProblem }).in('f'), cause);
 });
 
 test('a key is read however it was saved, and DER stays as it is', (t) => {
   const { privateKey } = generateKeyPairSync('ed25519');
   const pem = String(privateKey.export({ type: 'pkcs8', format: 'pem' }));
-  for (const bytes of [...savedForms(pem), Buffer.from(pem.replace(/^/gm, '  '))]) {
+  for (const bytes of [...savedForms(pem), Buffer.from(`Köln\n${pem}`, 'latin1')]) {
     t.true(createPrivateKey(decodePem(bytes)).equals(privateKey));
   }
   const der = privateKey.export({ type: 'pkcs8', format: 'der' });

@@ -3,7 +3,7 @@ import { MemberNews } from '../../common/client/endpoints/member-news.ts';
 import { silentLogger } from '../../common/log.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { Member, MemberListResponse } from '../../common/wire/api/generated/messages.ts';
-import { MemberAnnouncements } from '../../host/member-announcements.ts';
+import { MemberAnnouncements } from '../../registry/member-announcements.ts';
 import { keeperRecord } from '../../registry/records/keeper/keeper-keys.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';

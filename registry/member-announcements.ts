@@ -10,7 +10,7 @@ import type { Timer } from '../common/runtime/clock.ts';
 import { Task, type TaskEnvironment } from '../common/runtime/tasks/task.ts';
 import * as m from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
-import { keeperRecord, memberListRecord } from '../registry/records/keeper/keeper-keys.ts';
+import { keeperRecord, memberListRecord } from './records/keeper/keeper-keys.ts';
 
 const periodMs = 1_000;
 const retry = { minMs: periodMs, maxMs: 10_000 } as const;
