@@ -73,8 +73,7 @@ export class DashboardViews {
     const key = `${datacenter} ${rights?.digest}`;
     const access = record && orRefusal(() => this.#options.access(record));
     if (this.#views.get(key)?.fingerprint !== access?.fingerprint) this.#end(key);
-    const view = this.#views.get(key) ?? this.#open({ access, holder, record, rights });
-    this.#views.set(key, view);
+    const view = this.#views.getOrInsertComputed(key, () => this.#open({ access, holder, record, rights }));
     view.idle?.cancel();
     view.idle = this.#options.clock.after(viewIdleMs, () => this.#end(key));
     return view.dashboard;

@@ -87,8 +87,7 @@ export class Rights implements Rules {
     this.#abroad = abroad ?? (all.some(({ datacenters }) => datacenters?.length) ? all : undefined);
     for (const grant of all) {
       if (grant.datacenters?.length && !grant.datacenters.some((it) => it.toLowerCase() === this.#datacenter)) continue;
-      const rules = this.#kinds.get(grant.kind) ?? noRules();
-      this.#kinds.set(grant.kind, rules);
+      const rules = this.#kinds.getOrInsertComputed(grant.kind, () => noRules());
       addRule(rules, grant.label, grant);
       if (grant.kind !== 'service') continue;
       const label = grant.isPrefix ? labelStart(grant.label) : labelOfService(grant.label);

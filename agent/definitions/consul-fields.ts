@@ -72,9 +72,7 @@ export class ConsulFields {
 const plainLists = new WeakMap<readonly string[], ReadonlySet<string>>();
 
 function plainNames(names: readonly string[]): ReadonlySet<string> {
-  const known = plainLists.get(names) ?? new Set(names.map(plain));
-  plainLists.set(names, known);
-  return known;
+  return plainLists.getOrInsertComputed(names, () => new Set(names.map(plain)));
 }
 
 const plainTexts = new Map<string, string>();

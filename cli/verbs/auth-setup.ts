@@ -230,8 +230,7 @@ function note(key: string, agents: Map<string, Set<string>>): void {
   const parsed = parseKey(key);
   const node = parsed.kind === 'node' ? parsed.name : parsed.kind === 'instance' ? nodeOfSlot(parsed.id) : undefined;
   if (node === undefined || nodeNameProblem('name', node) !== undefined) return;
-  const services = agents.get(node) ?? new Set();
-  agents.set(node, services);
+  const services = agents.getOrInsert(node, new Set());
   if (parsed.kind !== 'instance') return;
   services.add(parsed.service);
   if (services.size > servicesMax) {

@@ -29,9 +29,8 @@ function sections(table: OptionTable): Map<string, Row[]> {
   const bySection = new Map<string, Row[]>();
   for (const [name, option] of Object.entries(table)) {
     if (option.hidden === true) continue;
-    const rows = bySection.get(option.section) ?? [];
+    const rows = bySection.getOrInsert(option.section, []);
     rows.push({ name, option });
-    bySection.set(option.section, rows);
   }
   return bySection;
 }

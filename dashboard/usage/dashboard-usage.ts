@@ -66,8 +66,7 @@ export class DashboardUsage {
   /** Rejects if the reports cannot be read. */
   async traffic(label: string, rights: ClientRights): Promise<ServiceTraffic> {
     const usage = await this.#options.reports.read();
-    const proxying = this.#proxying.get(usage) ?? trafficHosts(usage);
-    this.#proxying.set(usage, proxying);
+    const proxying = this.#proxying.getOrInsertComputed(usage, () => trafficHosts(usage));
     return this.#looks.ask({ label, rights, hosts: proxying.get(label)?.size ?? 0 });
   }
 

@@ -56,10 +56,9 @@ export class TrafficLooks {
     if (!this.#looks.has(key) && this.#looks.size >= subscribedServicesMax) {
       return { ...nothing, problem: `other pages already show the traffic of ${subscribedServicesMax} services` };
     }
-    const open = this.#looks.get(key) ?? {
+    const open = this.#looks.getOrInsertComputed(key, () => ({
       look: new TrafficLook({ clock, random, hosts, label, service: rights.service }),
-    };
-    this.#looks.set(key, open);
+    }));
     open.end?.cancel();
     open.end = clock.after(lookIdleMs, () => this.#end(key));
     const { look } = open;

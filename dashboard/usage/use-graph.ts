@@ -193,8 +193,7 @@ function* groupsOf({ records, servicesOn }: UseGraphFacts): Steps<[string, Group
   for (const record of records) {
     const services = servicesOn(record.node);
     const id = `hosts:${nameMark(services.join('\n'))}`;
-    const group = groups.get(id) ?? { services, hosts: new Map<string, HostReport[]>() };
-    groups.set(id, group);
+    const group = groups.getOrInsertComputed(id, () => ({ services, hosts: new Map<string, HostReport[]>() }));
     group.hosts.set(record.node, [...(group.hosts.get(record.node) ?? []), record]);
     yield;
   }

@@ -89,9 +89,9 @@ export class RecursorCheck {
    * if only to refuse it, because it does not ask for recursion.
    */
   probe(recursor: Recursor): Promise<void> {
-    const probe = this.#probes.get(recursor) ?? this.#probe(recursor).finally(() => this.#probes.delete(recursor));
-    this.#probes.set(recursor, probe);
-    return probe;
+    return this.#probes.getOrInsertComputed(recursor, () =>
+      this.#probe(recursor).finally(() => this.#probes.delete(recursor)),
+    );
   }
 
   async #probe(recursor: Recursor): Promise<void> {

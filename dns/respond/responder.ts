@@ -291,12 +291,7 @@ export class Responder {
 
   #optOf(dnssecOk: boolean, rcode: Rcode, extendedError: ExtendedError | undefined): Buffer {
     const key = (dnssecOk ? 1 : 0) | (rcode << 1) | ((extendedError ?? 0xff) << 8);
-    let opt = this.#opts.get(key);
-    if (opt === undefined) {
-      opt = optRecord({ dnssecOk, rcode, extendedError });
-      this.#opts.set(key, opt);
-    }
-    return opt;
+    return this.#opts.getOrInsertComputed(key, () => optRecord({ dnssecOk, rcode, extendedError }));
   }
 
   #refuse({ packet, questionEnd, hasEdns, dnssecOk }: Refused, { rcode, extendedError }: Refusal): Buffer {

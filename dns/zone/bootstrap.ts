@@ -149,8 +149,7 @@ function addUrl(
   // SRV records cannot express unix:// and similar URLs.
   if (place === undefined) return;
   const label = serviceLabels[side][place.scheme];
-  const list = rows.get(label) ?? [];
-  rows.set(label, list);
+  const list = rows.getOrInsert(label, []);
   list.push({ port: place.port, target: targetOf(addresses, { side, name, host: place.host }) });
 }
 

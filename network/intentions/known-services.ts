@@ -111,8 +111,9 @@ export class KnownServices {
   #read<T>(prefix: string, parse: FollowKeysOptions<T>['parse']): T[] | undefined {
     this.#needed.add(prefix);
     this.#stream ??= new WatchStream(this.#options.service, { ...this.#options, asksProgress: true });
-    const keys = this.#followed.get(prefix) ?? followKeys({ ...this.#options, stream: this.#stream, prefix, parse });
-    this.#followed.set(prefix, keys);
+    const keys = this.#followed.getOrInsertComputed(prefix, () =>
+      followKeys({ ...this.#options, stream: this.#stream, prefix, parse }),
+    );
     return keys.revision > 0 ? ([...keys.values.values()] as T[]) : undefined;
   }
 

@@ -43,8 +43,7 @@ function closedInLegacy(text: string): ClosedChain[] {
   const filter = text.split(/^\*/m).find((table) => table.startsWith('filter')) ?? '';
   const chains = new Map<string, string[]>();
   for (const [, chain = '', rule = ''] of filter.matchAll(/^-A (\S+) (.*)$/gm)) {
-    if (!chains.has(chain)) chains.set(chain, []);
-    chains.get(chain)!.push(rule);
+    chains.getOrInsert(chain, []).push(rule);
   }
   return hooks.flatMap((hook) => {
     const chain = hook.toUpperCase();

@@ -19,8 +19,7 @@ export class CallerGroups<Group> {
   /** Every user must release the group once. */
   use(metadata: ReadonlyMap<string, string>): { readonly group: Group; readonly release: () => void } {
     const key = callerKey(metadata);
-    const entry = this.#entries.get(key) ?? { group: this.#create(metadata), users: 0 };
-    this.#entries.set(key, entry);
+    const entry = this.#entries.getOrInsertComputed(key, () => ({ group: this.#create(metadata), users: 0 }));
     entry.users++;
     const release = (): void => {
       if (--entry.users === 0) this.#entries.delete(key);

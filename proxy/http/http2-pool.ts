@@ -48,8 +48,7 @@ export class Http2Pool {
   /** Calls `ready` at once if there is a connection with room, otherwise when there is one. */
   request(place: Endpoint, call: Waiting): void {
     const key = keyFor(place, call);
-    const entries = this.#entries.get(key) ?? new Set<Entry>();
-    this.#entries.set(key, entries);
+    const entries = this.#entries.getOrInsert(key, new Set<Entry>());
     let opening: Entry | undefined;
     for (const entry of entries) {
       if (entry.isLost) continue;

@@ -126,11 +126,7 @@ export class Http2Upstream implements ConnectionEvents, Link {
     fieldsOf: () => readonly HeaderField[],
     endStream: boolean,
   ): Http2Stream {
-    let fields = this.#sent.get(head);
-    if (fields === undefined) {
-      fields = new RepeatedFields(fieldsOf());
-      this.#sent.set(head, fields);
-    }
+    const fields = this.#sent.getOrInsertComputed(head, () => new RepeatedFields(fieldsOf()));
     const stream = this.#connection.openStream(receiver, fields, [], endStream);
     stream.isHead = head.method === 'HEAD';
     return stream;

@@ -99,8 +99,7 @@ export class AdsStream implements FeedReader {
       if (kind === undefined || resourceNames.length === 0) return;
     }
     const isInherited = versionInfo !== '' && !this.#states.has(kind);
-    const state = this.#states.get(kind) ?? { names: new Map(), nonce: undefined };
-    this.#states.set(kind, state);
+    const state = this.#states.getOrInsertComputed(kind, () => ({ names: new Map(), nonce: undefined }));
     if (responseNonce === state.nonce) this.#conclude(state, errorDetail?.message.slice(0, complaintCharsMax));
     // A client may leave a response unanswered whose names it has dropped.
     if (this.#subscribe(state, new Set(resourceNames.filter((name) => name !== '*')), isInherited))

@@ -211,8 +211,10 @@ class ViewIndex {
     if (after !== undefined && wanted !== undefined) {
       const views = new Map<string, InstanceEntry>();
       for (const [label, view] of wanted) {
-        const entry = this.#entries.get(label) ?? new ServiceEntry(this.#service.label, this.#service.name);
-        this.#entries.set(label, entry);
+        const entry = this.#entries.getOrInsertComputed(
+          label,
+          () => new ServiceEntry(this.#service.label, this.#service.name),
+        );
         views.set(label, entry.put(left?.get(label), view, after));
         left?.delete(label);
       }

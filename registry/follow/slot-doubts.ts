@@ -207,8 +207,7 @@ export class SlotDoubts {
     return slots.flatMap((slot) => {
       const kv = this.#shown.records.get(slot);
       if (kv === undefined) return [];
-      const parsed = parsedRecords.get(kv) ?? parseInstance(kv.key, kv.value, this.#options.prefix);
-      parsedRecords.set(kv, parsed);
+      const parsed = parsedRecords.getOrInsertComputed(kv, () => parseInstance(kv.key, kv.value, this.#options.prefix));
       return 'instance' in parsed ? parsed.instance : [];
     });
   }

@@ -22,8 +22,7 @@ export class PendingEntries {
 
   add(entry: JournalEntry): void {
     const subject = subjectOf(entry);
-    const waiting = this.#bySubject.get(subject) ?? [];
-    this.#bySubject.set(subject, waiting);
+    const waiting = this.#bySubject.getOrInsert(subject, []);
     const last = noLaterThan(waiting.pop(), entry.atMs);
     if (last !== undefined) waiting.push(last);
     const whole = last === undefined ? undefined : wholeEntry(last, entry);

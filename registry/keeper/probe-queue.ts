@@ -118,8 +118,7 @@ export class ProbeQueue {
   #end(name: string, why: string): void {
     const { clock, onDead } = this.#options;
     this.remove(name);
-    if (!this.#dead.has(why)) this.#dead.set(why, []);
-    this.#dead.get(why)!.push(name);
+    this.#dead.getOrInsert(why, []).push(name);
     this.#report ??= clock.after(groupingMs, () => {
       this.#report = undefined;
       for (const [reason, names] of this.#dead) onDead(names, reason);

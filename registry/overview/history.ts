@@ -99,8 +99,7 @@ export class History {
     }
     if (entry.kind !== 'instance') return;
     const name = entry.service.toLowerCase();
-    const known = this.#services.get(name) ?? noHistory();
-    this.#services.set(name, known);
+    const known = this.#services.getOrInsertComputed(name, () => noHistory());
     const { changes, last } = known;
     const before = endsStart(last.get(entry.slot), entry, this.#startMs) ? undefined : letterOfRecord(entry.before);
     last.delete(entry.slot);

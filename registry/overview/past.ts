@@ -41,8 +41,7 @@ export function rowsAt(entries: readonly JournalEntry[], present: Iterable<Insta
   const services = new Map<string, { readonly name: string; readonly judged: Judged[] }>();
   const add = (name: string, judged: Judged): void => {
     const label = dnsLabel(name, serviceOctetsMax);
-    const known = services.get(label) ?? { name, judged: [] };
-    services.set(label, known);
+    const known = services.getOrInsertComputed(label, () => ({ name, judged: [] }));
     known.judged.push(judged);
   };
   const instances = instancesAt(entries, present, atMs);

@@ -50,8 +50,7 @@ export function troublesByService(troubles: readonly Trouble[]): Troubles {
   for (const trouble of troubles) {
     if (trouble.datacenter !== undefined) continue;
     const label = labelOfService(trouble.service);
-    const known = services.get(label) ?? { version: '', bySlot: new Map() };
-    services.set(label, known);
+    const known = services.getOrInsertComputed(label, () => ({ version: '', bySlot: new Map() }));
     known.version += `${trouble.slot} ${trouble.sinceMs} ${trouble.text}\n`;
     known.bySlot.set(trouble.slot, trouble);
   }

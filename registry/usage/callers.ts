@@ -243,8 +243,12 @@ export class UsageIndex {
   /** Adds an instance to those of the facts. */
   register({ node, service, tags }: Pick<Instance, 'service' | 'node' | 'tags'>): void {
     const label = labelOfService(service);
-    const known = this.#services.get(label) ?? { name: service, spellings: new Set(), tags: new Set(), instances: 0 };
-    this.#services.set(label, known);
+    const known = this.#services.getOrInsertComputed(label, () => ({
+      name: service,
+      spellings: new Set(),
+      tags: new Set(),
+      instances: 0,
+    }));
     known.instances++;
     known.spellings.add(service.toLowerCase());
     for (const tag of tags) for (const name of [tag.toLowerCase(), ...namesBelow(tag)]) known.tags.add(name);

@@ -23,9 +23,7 @@ export function parseUrlsMap(text: string, origin: string): UrlsMap {
     const name = (equals < 0 ? entry : entry.slice(0, equals)).trim();
     if (name === '') throw new UsageError(`${origin}: "${entry}": expected name=URL`);
     const url = parsePeerUrl(equals < 0 ? '' : entry.slice(equals + 1).trim(), `${origin}: "${entry}"`);
-    const urls = members.get(name);
-    if (urls === undefined) members.set(name, [url]);
-    else urls.push(url);
+    members.getOrInsert(name, []).push(url);
   }
   for (const urls of members.values()) urls.sort();
   return members;

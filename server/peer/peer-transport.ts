@@ -249,8 +249,7 @@ export class PeerTransport {
     const { from } = greeting;
     const linkLog = log.child({ peer: hexId(from) });
     this.#supersede(greeting, socket, linkLog);
-    const counts = this.#received.get(from) ?? { bytes: 0 };
-    this.#received.set(from, counts);
+    const counts = this.#received.getOrInsertComputed(from, () => ({ bytes: 0 }));
     const link: IncomingLink = new IncomingLink({
       greeting,
       isGuest,

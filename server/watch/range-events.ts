@@ -34,12 +34,7 @@ export class RangeEvents {
   for(watcher: Watcher): readonly Event[] | null {
     // A watcher that starts partway through these events gets its own, shorter list.
     if (watcher.nextRevision > this.firstRevision) return this.#make(watcher);
-    let events = this.#made.get(watcher.wish);
-    if (events === undefined) {
-      events = this.#make(watcher);
-      this.#made.set(watcher.wish, events);
-    }
-    return events;
+    return this.#made.getOrInsertComputed(watcher.wish, () => this.#make(watcher));
   }
 
   #make(watcher: Watcher): readonly Event[] | null {

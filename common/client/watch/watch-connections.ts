@@ -43,8 +43,11 @@ export class WatchConnections implements WatchProof {
   /** Call the result once, when the watch stream has ended. */
   add(connection: object): () => void {
     const never = Number.NEGATIVE_INFINITY;
-    const entry = this.#byConnection.get(connection) ?? { streams: 0, renewedAtMs: never, currentAtMs: never };
-    this.#byConnection.set(connection, entry);
+    const entry = this.#byConnection.getOrInsertComputed(connection, () => ({
+      streams: 0,
+      renewedAtMs: never,
+      currentAtMs: never,
+    }));
     entry.streams++;
     return () => {
       if (--entry.streams === 0) this.#byConnection.delete(connection);

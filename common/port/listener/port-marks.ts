@@ -74,9 +74,7 @@ export function markName({ host, port }: HostPort): string {
 }
 
 function ask(name: string): Promise<boolean> {
-  const answer = questions.get(name) ?? exists(name).finally(() => questions.delete(name));
-  questions.set(name, answer);
-  return answer;
+  return questions.getOrInsertComputed(name, () => exists(name).finally(() => questions.delete(name)));
 }
 
 function exists(path: string): Promise<boolean> {

@@ -233,9 +233,7 @@ class HealthOutcomes {
 
   /** The roles of one process share a registry, and so they count together. */
   static of(registry: MetricsRegistry): HealthOutcomes {
-    const outcomes = byRegistry.get(registry) ?? new HealthOutcomes(registry);
-    byRegistry.set(registry, outcomes);
-    return outcomes;
+    return byRegistry.getOrInsertComputed(registry, () => new HealthOutcomes(registry));
   }
 
   constructor(registry: MetricsRegistry) {

@@ -58,9 +58,7 @@ function children(path: string, rows: readonly KeyValue[], keys: V2Keys, recursi
     const childPath = rowPath.slice(0, inner) + name;
     if (slash < 0 && !isMarker) nodes.push(fileNode(childPath, row));
     else {
-      const below = directories.get(childPath);
-      if (below === undefined) directories.set(childPath, [row]);
-      else below.push(row);
+      directories.getOrInsert(childPath, []).push(row);
     }
   }
   for (const [childPath, below] of directories) {
