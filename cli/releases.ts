@@ -10,7 +10,7 @@ import { agentReleases } from '../registry/records/leases/lease-record.ts';
 import type { Session } from './session.ts';
 
 /** Older agents do not tell their release. */
-const oldHostRelease = 'before 0.3.0';
+const oldHostRelease = 'unknown';
 /** A dead member must not hold up a list. */
 const listPatienceMs = 800;
 

@@ -159,16 +159,13 @@ export function afterAnswer(
   self: HostSelf,
   { answer, key, nowMs, request }: Answered,
 ): HostState {
-  const { renewAfterMs, tokenId, ...rest } = answer;
-  // 0.3.0 does not say so, but it takes a token only from a stranger.
-  const isStranger = request.uses === undefined && self.token !== undefined;
+  const { renewAfterMs, ...rest } = answer;
   const isRenewal = request.uses !== undefined && state?.node === self.node;
   return {
     ...rest,
     kind: 'host',
     cluster: (state ?? self.token!).cluster,
     node: self.node,
-    tokenId: tokenId ?? (isStranger ? tokenIdOf(self.token.secret) : state!.tokenId),
     issuedMs: nowMs,
     dueMs: nowMs + renewAfterMs,
     home: self.home,

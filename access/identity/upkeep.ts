@@ -20,7 +20,7 @@ import { joinedEndpoints } from '../trust/join-records.ts';
 import type { KnownMember } from './admit-core.ts';
 import { type CoreNews, type CoreState, isSameAuthority, reconciled } from './core-machine.ts';
 import type { Change, KnownRecords } from './known-records.ts';
-import { expiry, removal } from './removal.ts';
+import { expiry } from './removal.ts';
 
 /** Running machines get this long for a new CA, and each process has its new files within the shorter time. */
 const gracePeriodMs = 60_000;
@@ -202,14 +202,11 @@ function* removalSteps({ ageMs, nowMs, records }: UpkeepFacts): Generator<Upkeep
 }
 
 function* hostSteps({ ageMs, isLive, nowMs, records }: UpkeepFacts): Generator<UpkeepStep> {
-  for (const [node, { delegate, forgetAfterMs, formerRights, key, tokenId }] of records.hosts) {
+  for (const [node, { forgetAfterMs, formerRights, key }] of records.hosts) {
     if (formerRights !== undefined && ageMs(`role ${node} ${records.revisionOf(hostRecords.key(node))}`) > lingerMs) {
       yield { settle: node };
     } else if (forgetAfterMs !== undefined && !isLive(node) && ageMs(`away ${key}`) >= forgetAfterMs) {
       yield expiry(records, node, `it is ephemeral, and has been away for ${formatDuration(forgetAfterMs)}`, nowMs);
-    } else if (delegate !== undefined && records.tokens.get(tokenId)?.revokedMs !== undefined) {
-      // The command of 0.3.0 knows no links.
-      yield { writes: removal(records, node, 'forgotten', nowMs) };
     }
   }
 }

@@ -77,7 +77,7 @@ export const hostAnswerSchema = v.object({
   services: field.list(v.string()),
   endpoints: field.list(v.string()),
   /** The token whose rights it has. */
-  tokenId: field.optionalString,
+  tokenId: field.string,
   tokenTurn: field.optionalNumber,
   /** The `signer` that the cluster knows the host to use. */
   reported: field.optionalString,

@@ -150,7 +150,7 @@ export class AclChanges {
     return true;
   }
 
-  /** The rules and tokens of a deleted method count for nothing, but hosts of 0.3.0 would accept these tokens. */
+  /** The rules and tokens of a deleted method count for nothing, but would fill the table. */
   async #removeDead(client: Holder): Promise<void> {
     const deadIn = (table: AclTable): readonly AclChange[] => [
       ...this.#dead(table, 'bindings'),

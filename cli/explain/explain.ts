@@ -127,7 +127,7 @@ async function explainOne(session: Session, service: string, id: string | undefi
     .then((leases) => readSyncs(session, leases))
     .catch(() => []);
   for (const note of syncNotes(syncs, { service, instances: explained })) out.complain(printableLine(note));
-  if (id === undefined && instances.length === 0) await noteVacancy(session, service, entries);
+  if (id === undefined && instances.length === 0) await noteVacancy(session, service);
   if (isFound) return 0;
   const obstacle = id === undefined ? placed.obstacle : undefined;
   const doubt = obstacle && `cannot tell whether service "${service}" exists: ${obstacleText(obstacle)}`;
@@ -160,9 +160,9 @@ function field(rejected: readonly Rejection[]): { rejected?: readonly Rejection[
   return rejected.length === 0 ? {} : { rejected };
 }
 
-async function noteVacancy(session: Session, service: string, entries: readonly JournalEntry[]): Promise<void> {
+async function noteVacancy(session: Session, service: string): Promise<void> {
   const [label, name] = [labelOfService(service), shellWord(service)];
-  const { retired, vacancies } = await readVacancies(session, entries);
+  const { retired, vacancies } = await readVacancies(session);
   if (retired.has(label)) session.out.complain(printableLine(`${service} is retired, so its callers raise no alarm`));
   else if (vacancies.get(label)?.alarmMs !== undefined) {
     const advice = `"rollcall service callers ${name}" lists them, and "rollcall service retire ${name}" ends the alarm`;

@@ -47,7 +47,7 @@ export async function readHealth(session: Session, { isLocal = false } = {}): Pr
   const entries = await readJournalIfPossible(session, nowMs - failedTtlSeconds * 1_000);
   const all = instances.map(({ instance }) => instance);
   const troubles = await readTroubles(session, all, { isLocal });
-  const [usage, { retired, vacancies }] = [await readUsageIfAllowed(session), await readVacancies(session, entries)];
+  const [usage, { retired, vacancies }] = [await readUsageIfAllowed(session), await readVacancies(session)];
   // The keeper raises its alarms by the same function, but there may be no keeper.
   const isExempt = (label: string): boolean => catalog.service(label) !== undefined || retired.has(label);
   const callers: Health['callers'] = usage ? callersOfVacant({ usage, vacancies, isExempt }) : new Map();

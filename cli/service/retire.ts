@@ -2,13 +2,11 @@
 // raise no alarm. The keeper ends that with the next instance.
 
 import { put, remove } from '../../common/wire/api/txn.ts';
-import { goneForMs } from '../../registry/journal/explanation.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { emptyServicesMax, retirementRecords } from '../../registry/records/reports/empty-services.ts';
 import { foundNames } from '../../registry/usage/vacant-services.ts';
 import { changeWithNote } from '../change-author.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
-import { readJournalIfPossible } from '../reads/journal-read.ts';
 import { similarServices } from '../reads/known-names.ts';
 import { readServiceNames } from '../reads/registry-read.ts';
 import { readUsage } from '../reads/usage-read.ts';
@@ -27,8 +25,7 @@ export const serviceRetire = defineVerb({
     const [service, ...more] = withServiceName(args);
     if (!service || more.length > 0) throw usageError('service retire needs the name of one service');
     const label = labelOfService(service);
-    const entries = await readJournalIfPossible(session, session.clock.wallMs() - goneForMs);
-    const { retired, vacancies } = await readVacancies(session, entries);
+    const { retired, vacancies } = await readVacancies(session);
     if (values.undo) {
       await changeWithNote(session, [remove(retirementRecords.key(label))], 'rollcall service retire --undo');
       session.out.write(`${service} ${retired.has(label) ? 'is no longer' : 'was not'} retired\n`, {

@@ -13,8 +13,6 @@ import { nodeRecords } from '../../registry/records/nodes/node.ts';
 
 export class JoinView {
   records = new KnownRecords();
-  /** Counts the changes of the records of nodes. A host writes its record at each start. */
-  nodeChanges = 0;
   /** By `foldedName`. */
   #registered = new NameIndex();
   #mirrors: readonly Mirror[] = [];
@@ -52,7 +50,6 @@ export class JoinView {
       prefix: nodeRecords.prefix,
       parse: () => true,
       onChange: (names) => {
-        this.nodeChanges++;
         if (names === undefined) this.#registered = new NameIndex();
         for (const name of names ?? nodes.values.keys())
           this.#registered.set(foldedName(name), name, nodes.values.has(name));

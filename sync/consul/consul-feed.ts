@@ -145,7 +145,6 @@ export class ConsulFeed implements Feed {
     ];
     const instances = imports.map((entry): SourceInstance => {
       const instance = importedInstance(entry);
-      // Hosts of 0.3.0 know only the mark of the twin.
       return drained.has(entry) && instance.status !== 'critical' ? { ...instance, status: 'draining' } : instance;
     });
     return { instances, kept: awaited.filter((it) => !this.#hasOwn(name, processOf(it))), problems };

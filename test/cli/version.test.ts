@@ -32,6 +32,6 @@ test('a host has the release of its newest agent, and earlier releases do not na
   const leases = [lease('b', 1), lease('a', 2, { release: '0.3.0' }), lease('a', 1), lease('c', 1, { holder: 'run' })];
   t.deepEqual(
     hostReleases(leases).map(({ name, release }) => `${name} ${release}`),
-    ['a 0.3.0', 'b before 0.3.0'],
+    ['a 0.3.0', 'b unknown'],
   );
 });

@@ -44,7 +44,7 @@ test('mixed releases get a warning', (t) => {
       ]),
     );
   t.is(mixed('0.3.0', '0.3.1'), 'warning: 2 are in use: 0.3.0 on member a; 0.3.1 on host b');
-  t.is(mixed('0.3.0', 'before 0.3.0'), 'warning: 2 are in use: 0.3.0 on member a; before 0.3.0 on host b');
+  t.is(mixed('0.3.0', 'unknown'), 'warning: 2 are in use: 0.3.0 on member a; unknown on host b');
 });
 
 test('a member that hangs, or has no usable URL, has no release in a list', async (t) => {
@@ -125,7 +125,7 @@ test('doctor, metrics and lists show the certificates, the last backup and the r
 });
 
 test('hosts and readers that are older than 0.7.0 are a problem', (t) => {
-  const hosts = Object.entries({ a: '0.6.0', b: '0.7.0', c: 'before 0.3.0', d: '0.10.0', e: '1.0.0' });
+  const hosts = Object.entries({ a: '0.6.0', b: '0.7.0', c: 'unknown', d: '0.10.0', e: '1.0.0' });
   const readers = [{ name: 'host on a' }, { name: 'dns on f' }, { name: 'dns on g', knowsAliases: true }];
   const found = oldProcessFindings(
     hosts.map(([name, release]) => ({ kind: 'host', name, release })),

@@ -4,6 +4,7 @@
 
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { productVersion } from '../../../common/version.ts';
 import { PutRequest, RequestOp, TxnRequest } from '../../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
 import type { CheckStatus } from '../../../registry/records/instances/instance.ts';
@@ -94,7 +95,13 @@ export async function writeDemoData(client: Pick<Service, 'leaseGrant' | 'txn'>,
     const { id } = await client.leaseGrant(request, outgoingCall({ timeoutMs }));
     leases[host] = id;
     const node = `host-${host}`;
-    const record = leaseRecords.format({ node, holder: 'agent', ttlSeconds: 15, since: nowMs - dayMs });
+    const record = leaseRecords.format({
+      node,
+      holder: 'agent',
+      ttlSeconds: 15,
+      since: nowMs - dayMs,
+      release: productVersion,
+    });
     await write([
       put(leaseRecordKey(node, id), record, id),
       put(nodeKey(node), JSON.stringify({ address: `10.0.0.${host}` }), id),

@@ -12,6 +12,7 @@ import { mayWrite } from '../../../common/client/may-write.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { clientOptions } from '../../../common/config/client-options.ts';
 import { messageOf } from '../../../common/runtime/error-text.ts';
+import { productVersion } from '../../../common/version.ts';
 import type { Inbound } from '../../../common/wire/api/call.ts';
 import { decorated } from '../../../common/wire/api/decorated-service.ts';
 import { isApiError } from '../../../common/wire/api/errors.ts';
@@ -173,7 +174,14 @@ export class SimHost extends Machine {
     };
     const unlessDenied = (error: unknown) =>
       isApiError(error, 'permissionDenied') ? undefined : Promise.reject(error);
-    const record = leaseRecords.format({ node, holder: agentHolder, ttlSeconds, since: 0, home: this.home });
+    const record = leaseRecords.format({
+      node,
+      holder: agentHolder,
+      ttlSeconds,
+      since: 0,
+      home: this.home,
+      release: productVersion,
+    });
     await ensure(leaseRecordKey(node, this.#lease), this.#lease, record);
     await ensure(nodeKey(node));
     for (const service of services) await ensure(`${instancePrefix(service, node)}${this.label}`).catch(unlessDenied);
