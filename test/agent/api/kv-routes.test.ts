@@ -89,7 +89,7 @@ test('each bad request gets one clear error, and changes nothing', async (t) => 
     ['GET kv/a?wait=soon&index=1', undefined, 400, /^Invalid wait time/],
     ['PUT txn', undefined, 400, /expected a list of operations$/],
     ['PUT txn', '[{"KV":{"Verb":"set"', 400, /^request body: is not valid JSON: json: .*line 1 column 21/],
-    ['PUT txn', `${'['.repeat(5000)}`, 400, /nested deeper than 100$/],
+    ['PUT txn', `${'['.repeat(5000)}${']'.repeat(5000)}`, 400, /nested deeper than 100$/],
     ['PUT txn', '[{"Bogus":{}}]', 400, /operation 0: expected an object with KV, Node, Service or Check$/],
     ['PUT txn', kv({ Value: '%%%' }), 400, /operation 0: KV.Value: expected base64$/],
     ['PUT txn', kv({ Flags: -1 }), 400, /KV.Flags: expected a whole number/],
