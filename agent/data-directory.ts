@@ -10,8 +10,8 @@ import { type CheckStates, noCheckStates, openCheckStates, reportsIn } from './s
 import { openClusterMemory } from './store/cluster-memory.ts';
 import { DataFiles } from './store/data-files.ts';
 import { type FileVersionStore, noFileVersions, openFileVersions } from './store/file-versions.ts';
-import { defaultAddress01 } from './store/format-1.ts';
 import { openLeaseJournal } from './store/lease-journal.ts';
+import { defaultAddress01 } from './store/migrations.ts';
 import { noRegistrationStore, type RegistrationStore } from './store/registration-store.ts';
 import { SavedEntries } from './store/saved-entries.ts';
 import { type DeliveryStore, noDeliveryStore, openDeliveryStore } from './webhooks/delivery-store.ts';

@@ -155,7 +155,7 @@ function agentTarget(
       if (port === 0 || (first === undefined && !hasGuardPlan())) return;
       const report = { service: { service, id, address: ownAddress, port }, ttl: formatDuration(values.leaseTtl) };
       const untilMs = clock.monotonicMs() + guardPatienceMs;
-      // An older agent has no guard, and the registration reports every other refusal.
+      // The registration reports a refusal.
       const isSettled = (error: unknown): boolean => error instanceof AgentRefusal || !hasGuardPlan();
       while (!(await agent.announce({ ...report, isDraining: false, isFirst: true }).then(() => true, isSettled))) {
         if (!isWanted()) return;

@@ -38,7 +38,7 @@ export class ConsulFields {
     return this.#fields.has(plain(name)) && this.get(name) === undefined;
   }
 
-  /** The same as `get` for a number or a flag, which may be in quotes. Older agents read it only without. */
+  /** The same as `get` for a number or a flag, which may be in quotes. */
   typed(name: string): unknown {
     return unquoted(this.get(name));
   }

@@ -25,13 +25,8 @@ import { asPortCheck, impliedChecks } from './port-check.ts';
 import { readAccepted } from './read-accepted.ts';
 import { type CheckContext, readCheck, readTag } from './read-check.ts';
 import { readPorts } from './read-ports.ts';
-import { isRecoveredCheck, withoutDefaultTcp } from './recovered-fields.ts';
-import {
-  type DefinitionDefaults,
-  type DefinitionFields,
-  definitionLimits,
-  type ServiceDefinition,
-} from './service-definition.ts';
+import { isRecoveredCheck } from './recovered-fields.ts';
+import { type DefinitionDefaults, definitionLimits, type ServiceDefinition } from './service-definition.ts';
 
 const serviceFields = Object.keys(serviceKeys);
 /** The fields of registrations over the API. */
@@ -68,7 +63,7 @@ function readFaultless(
     fields[field] === undefined ? 1 : (reader.integer(fields[field], at(field), uint16) ?? 1);
   const readAnyName = lenient ? readLenientName : readName;
   const service = readAnyName(fields.service, at('service'), reader, serviceOctetsMax);
-  const { port, ...listening } = readPorts(withoutDefaultTcp(fields, value as DefinitionFields), path, reader, lenient);
+  const { port, ...listening } = readPorts(fields, path, reader, lenient);
   const address = readAddress(fields.address, at('address'), reader);
   const id =
     fields.id === undefined

@@ -20,8 +20,8 @@ import type { DefinitionFields } from './service-definition.ts';
 /** Marks such a definition. Other versions of the agent ignore it. */
 const mark = 'recovered';
 const ofApi = 'registration';
-/** Marks one in which `tcp` was named. Agents up to 0.4.0 have saved the default too. */
-const tcpMark = 'names_tcp';
+/** Marks one in which `tcp` was named. */
+export const tcpMark = 'names_tcp';
 /** A process that is gone must not stay in the registry because of a damaged disk. */
 const deregisterAfter = '1h';
 
@@ -114,17 +114,6 @@ export function isRecovered(fields: DefinitionFields): boolean {
 /** Whether this file has added the check in place of the lost ones. */
 export function isRecoveredCheck(fields: DefinitionFields, { id }: { readonly id: string }): boolean {
   return id === checkIdOf(String(fields.id));
-}
-
-/** Removes each protocol `tcp` that nobody has named. `saved` is the whole definition, with its marks. */
-export function withoutDefaultTcp(fields: DefinitionFields, saved: DefinitionFields): DefinitionFields {
-  if (!isRecovered(saved) || saved[tcpMark] === true) return fields;
-  const named = (protocol = fields.protocol): unknown => (protocol === 'tcp' ? undefined : protocol);
-  if (!Array.isArray(fields.ports)) return { ...fields, protocol: named() };
-  const ports = fields.ports.map((port: unknown) =>
-    isMapping(port) ? { ...port, protocol: named(port.protocol) } : port,
-  );
-  return { ...fields, protocol: undefined, ports };
 }
 
 /** Whether the record that it was made from may have been that of a file or a container. */

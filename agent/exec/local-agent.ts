@@ -40,7 +40,7 @@ export interface AgentPlace {
 
 export function localAgent({ address, tls, token }: AgentPlace): LocalAgent {
   const { authority, path: socketPath, url } = address;
-  const stranger = (): Error => new AgentRefusal(`${url} is not an agent of Rollcall, or one of an older release`);
+  const stranger = (): Error => new AgentRefusal(`${url} is not an agent of Rollcall`);
   const ask = async ({ body, isOfKeys, method, path }: Question): Promise<string> => {
     const { headers, status, text } = await fetchText({
       url: new URL(`${tls === undefined ? 'http' : 'https'}://${authority}${path}`),

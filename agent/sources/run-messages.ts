@@ -27,7 +27,7 @@ export const runReportSchema = v.object({
   ttl: v.string(),
   /** The state of the check that the wrapper runs, if it has one. */
   check: v.optional(v.object({ name: field.string, status: v.picklist(checkStatuses), output: v.string() })),
-  /** As in the record of an instance. Agents of earlier releases would refuse it in `service`. */
+  /** As in the record of an instance. */
   httpPorts: v.optional(v.array(v.number())),
   isDraining: v.boolean(),
   /** Its process has not shown yet that it serves, so a wrapper whose process does keeps the id. */

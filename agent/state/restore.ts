@@ -20,6 +20,7 @@ import {
   withoutRecoveredStatus,
 } from '../definitions/recovered-fields.ts';
 import type { DefinitionDefaults, DefinitionFields } from '../definitions/service-definition.ts';
+import { migratedService } from '../store/migrations.ts';
 import { entryKey, registrationsFile } from '../store/registration-store.ts';
 import { readCatalogTags } from './catalog-tags.ts';
 import { maintenanceIn, nodeSubject } from './maintenance.ts';
@@ -46,11 +47,11 @@ export function restore(
     const [kind, id] = [key.slice(0, space), key.slice(space + 1)];
     const reader = new FieldReader(`${registrationsFile}: ${kind} ${id}`, { wasAccepted: true });
     try {
-      const stored = parseJson(field.dictionary(v.unknown()), text);
-      const fields = kind === 'service' && inherited?.get(key) === text ? withoutRecoveredStatus(stored) : stored;
+      const fields = parseJson(field.dictionary(v.unknown()), text);
       if (kind === 'service') {
-        const definition = readService(fields, [], reader, { ...defaults, lenientNames: true });
-        if (definition !== undefined) add(definition.id, { api: { fields, definition } });
+        const service = migratedService(inherited?.get(key) === text ? withoutRecoveredStatus(fields) : fields);
+        const definition = readService(service, [], reader, { ...defaults, lenientNames: true });
+        if (definition !== undefined) add(definition.id, { api: { fields: service, definition } });
       } else if (kind === 'check') {
         const definition = readNodeCheck(fields, reader);
         const others = new Map(parts.get(nodeSubject)?.apiChecks);

@@ -3,7 +3,7 @@
 // restart of the agent as well.
 //
 // `web.yaml` has the last text without a problem, `web.yaml/1` and so on later ones that were valid
-// in parts. Earlier versions of the agent know only the first.
+// in parts.
 
 import * as v from 'valibot';
 import type { Logger } from '../../common/log.ts';

@@ -9,7 +9,7 @@ import { DurableMap } from '../../common/runtime/disk/durable-map.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import type { UnsavedChanges, UnsavedState } from '../../registry/records/nodes/agent-memory.ts';
 import type { DataFiles } from './data-files.ts';
-import { moveServiceFiles } from './format-1.ts';
+import { moveServiceFiles } from './migrations.ts';
 import { entryKey, type RegistrationStore, registrationsFile } from './registration-store.ts';
 
 /** A client waits for the disk at most this long; the change is saved later. */

@@ -42,5 +42,5 @@ function isElsewhere(one: LeaseRecord, other: LeaseRecord): boolean {
 }
 
 function placeText({ address, hostName }: LeaseRecord): string {
-  return [hostName, address].filter((text) => text !== undefined).join(' at ') || 'an agent of an older version';
+  return [hostName, address].filter((text) => text !== undefined).join(' at ') || 'another agent';
 }

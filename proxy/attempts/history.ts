@@ -17,7 +17,7 @@ export interface SavedWork extends Pick<Plan, 'address' | 'limits' | 'sender' | 
   readonly place: Endpoint;
   /** Absent for a host that is no instance. */
   readonly instance?: SavedInstance | undefined;
-  /** See `Attempt`. Releases up to 0.4.0 do not save it. */
+  /** See `Attempt`. */
   readonly isStandIn?: boolean;
   readonly record: AccessRecord;
   readonly ageMs: number;

@@ -27,7 +27,6 @@ export interface Limits {
   readonly unmatchedMs: number;
   /** The instance gets a header of the PROXY protocol first. */
   readonly hasPreamble?: boolean | undefined;
-  /** Absent in the connections of 0.4.0. */
   readonly way?: ClientKind;
   /** The explicit settings of a route, which no rule changes. */
   readonly fixed?: TrafficSettings;

@@ -15,7 +15,7 @@ import type { Replica } from '../replica/replica.ts';
 import type { NodeSettings } from './core-node-options.ts';
 import type { State } from './state.ts';
 
-/** A member tells its leader with this that it reads its clients late. Leaders up to 0.4.0 ignore it. */
+/** A member tells its leader with this that it reads its clients late. */
 export const lateInputName = 'lateInput';
 const lateInput = { waitedMsMin: 1_000, toldEveryMs: 500 } as const;
 

@@ -1,5 +1,5 @@
 // Members ask each other for their status, because a member can always reach the others, but not
-// always over their client URLs. Members of earlier versions do not answer.
+// always over their client URLs.
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { type Member, StatusRequest, StatusResponse } from '../../common/wire/api/generated/messages.ts';

@@ -1,13 +1,16 @@
-// Migrates a data directory of format 1, which has a file for each registration. Release 0.1 stored them with all defaults, including the
-// address of the host, which then never changed with the host. An address that equals the default
-// of that time may also have been chosen; both mean this host, so it is removed. Any other address
-// was chosen and stays. It had one weight, which also counted with the status `warning`.
+// Turns what earlier releases have stored in a host's data directory into the present form. No other part of the agent
+// knows their forms.
+//
+// Format 1 has a file for each registration, with all defaults filled in, also the address of the host. An address that
+// equals the default of that time may have been chosen too; both mean this host, so it is removed. Its one weight also
+// counted with the status `warning`.
 
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import type { Disk } from '../../common/runtime/disk/disk.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { isMapping } from '../../common/runtime/parsed-values.ts';
+import { isRecovered, tcpMark } from '../definitions/recovered-fields.ts';
 import type { DefinitionFields } from '../definitions/service-definition.ts';
 
 /** The address that 0.1 used for this host without --advertise. */
@@ -39,7 +42,7 @@ export interface ServiceFilesOptions {
 }
 
 /**
- * Earlier versions stored each service in a file of its own, `services/HASH.json`. This moves them to the present
+ * Moves the services of format 1, `services/HASH.json`, to the present
  * store. A file that cannot be read is reported and stays where it is. Returns lines for the log.
  */
 export async function moveServiceFiles({
@@ -68,4 +71,15 @@ function serviceIn(text: string): { readonly id: string; readonly fields: Defini
   const id = isMapping(fields) ? (fields.id ?? fields.service) : undefined;
   if (!isMapping(fields) || typeof id !== 'string') throw new Error('it does not define a service');
   return { id, fields };
+}
+
+/** Up to 0.4.0, a recovered service has the default protocol filled in, which would count as chosen. */
+export function migratedService(saved: DefinitionFields): DefinitionFields {
+  if (!isRecovered(saved) || saved[tcpMark] === true) return saved;
+  const named = (protocol = saved.protocol): unknown => (protocol === 'tcp' ? undefined : protocol);
+  if (!Array.isArray(saved.ports)) return { ...saved, protocol: named() };
+  const ports = saved.ports.map((port: unknown) =>
+    isMapping(port) ? { ...port, protocol: named(port.protocol) } : port,
+  );
+  return { ...saved, protocol: undefined, ports };
 }
