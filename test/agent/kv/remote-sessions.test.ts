@@ -4,6 +4,7 @@ import test from 'ava';
 import { endsWithNodeMs, readSettings } from '../../../agent/kv/session.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { forgetNode } from '../../../registry/forget-node.ts';
+import { moveSessionsOf } from '../../../registry/kv/node-sessions.ts';
 import { type Serving, serving, whileTimePasses } from '../api/serving-agent.ts';
 import { KvAgents } from './kv-agents.ts';
 
@@ -208,6 +209,21 @@ test('such a session ends by itself 30 s after its host has left, unless that is
   t.false(await isHeldAfter(0));
   await agents.clock.runFor(20_000);
   t.is(agents.etcd.leases.size, 0);
+});
+
+test('the locks of such a session follow it to its new lease, also after a failure in between', async (t) => {
+  const { agents, a, isHeldAfter } = await endlessLock(t);
+  a.close();
+  await agents.clock.outcome(a.keeper.leave());
+  const { service } = agents.etcd;
+  const range = (request, call) =>
+    request.key.includes('/locks/') ? Promise.reject(new Error('cut')) : service.range(request, call);
+  const move = (through) =>
+    agents.clock.outcome(moveSessionsOf({ service: through, call: () => outgoingCall({}) }, 'host-a', false));
+  await t.throwsAsync(move(Object.create(service, { range: { value: range } })), { message: 'cut' });
+  await move(service);
+  t.true(await isHeldAfter(600_000));
+  t.true([...agents.etcd.rows.keys()].some((key) => key.includes('/locks/')));
 });
 
 test('a node without an agent and without a check can have a session', async (t) => {
