@@ -19,7 +19,7 @@ import {
   UsageError,
 } from '../common/runtime/role.ts';
 import * as dns from '../dns/main.ts';
-import type { PreparedRole, SharedParts } from '../network/host-parts.ts';
+import type { PreparedRole } from '../network/host-parts.ts';
 import { parseCallers } from '../network/intentions/callers.ts';
 import { checkCallsVia } from '../network/intentions/calls-via.ts';
 import { parseRange, type VirtualRange } from '../network/virtual/range.ts';
@@ -141,6 +141,7 @@ export async function start(
   environment: RoleEnvironment,
   { onStarted, proxyMode }: StartOptions = {},
 ): Promise<RunningRole> {
+  // `rollcall server --proxy` has checked its own flags, which are etcd's.
   if (proxyMode === undefined) check(given);
   const callers = parseCallers(given.callers);
   const handover = given.proxy ? await Handover.open(environment) : undefined;
@@ -157,35 +158,18 @@ export async function start(
   const { preset } = values;
   // The agent, which has the dashboard, starts before the responder.
   let neighbor: DnsNeighbor | undefined;
-  const roles = partsOf(values).map((name) => async (last: AsyncDisposableStack): Promise<PreparedRole> => {
-    const fail = (error: unknown): never => {
-      throw reworded(values, name, error);
-    };
-    const own = {
-      ...environment,
-      dns: () => neighbor,
-      ...(preset === undefined && { domains: values.domain, log: environment.log.child({ role: name }) }),
-    };
-    const process = { last, handover, proxyMode, isJoined: joined !== undefined };
-    const prepared = await Promise.try(parts[name].prepare, values, own, process).catch(fail);
-    const start = async (shared: SharedParts): Promise<RunningRole> => {
-      const role = await prepared.start(shared).catch(fail);
-      neighbor ??= role.dns;
-      onStarted?.(name, role);
-      const routes = Object.entries(role.routes ?? {}).map(([flag, declared]) => [
-        worded(values, name, flag),
-        declared,
-      ]);
-      return { ...role, routes: Object.fromEntries(routes) };
-    };
-    // The rights of a joined host are for its node, also without an agent.
-    return {
-      ...prepared,
-      reporter: joined === undefined ? { ...prepared.reporter, role: preset ?? 'host' } : { role: 'host', node },
-      start,
-    };
-  });
-  // Elsewhere `--drop-expired` is the agent's: it is about the services of this host, not those that it reads.
+  const host: HostFacts = {
+    values,
+    node,
+    environment: { ...environment, dns: () => neighbor },
+    process: { handover, proxyMode, isJoined: joined !== undefined },
+    onStarted(name, part) {
+      neighbor ??= part.dns;
+      onStarted?.(name, part);
+    },
+  };
+  const roles = partsOf(values).map((name) => (last: AsyncDisposableStack) => preparePart(name, host, last));
+  // In a process with an agent, `--drop-expired` is about the services of this host, and not about those that it reads.
   const dropExpired = values.dropExpired && (preset === 'dns' || preset === 'proxy');
   const openIntentions = intentionsOpener(values, { ...environment, node, joined, callers });
   const running = await startParts({
@@ -204,6 +188,36 @@ export async function start(
     if (joined?.isLeaving) await joined.leave();
   };
   return { ...running, dns: neighbor, stop: (signal) => (stopping ??= stop(signal)) };
+}
+
+interface HostFacts {
+  readonly values: HostValues;
+  readonly node: string;
+  readonly environment: RoleEnvironment & { readonly dns: () => DnsNeighbor | undefined };
+  readonly process: Omit<ProcessParts, 'last'>;
+  readonly onStarted: NonNullable<StartOptions['onStarted']>;
+}
+
+/** Prepares the agent, the responder or the proxy. Its errors and routes name the flags as this command has them. */
+async function preparePart(name: PartName, host: HostFacts, last: AsyncDisposableStack): Promise<PreparedRole> {
+  const { environment, node, values } = host;
+  const fail = (error: unknown): never => {
+    throw reworded(values, name, error);
+  };
+  const ofHost = values.preset === undefined && { domains: values.domain, log: environment.log.child({ role: name }) };
+  const prepare = () => parts[name].prepare(values, { ...environment, ...ofHost }, { ...host.process, last });
+  const prepared = await Promise.try(prepare).catch(fail);
+  return {
+    ...prepared,
+    // The rights of a joined host are for its node, also without an agent.
+    reporter: host.process.isJoined ? { role: 'host', node } : { ...prepared.reporter, role: values.preset ?? 'host' },
+    async start(shared) {
+      const part = await prepared.start(shared).catch(fail);
+      host.onStarted(name, part);
+      const routes = Object.entries(part.routes ?? {}).map(([flag, route]) => [worded(values, name, flag), route]);
+      return { ...part, routes: Object.fromEntries(routes) };
+    },
+  };
 }
 
 /** A text of a part, with the names that its flags have in this command. */

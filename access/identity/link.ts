@@ -1,16 +1,10 @@
-// Decides what the link to another datacenter asks there, what it gets, and what this cluster tells its hosts.
-// Only core nodes have the key that renews the link. Hosts get a key that follows from it, and another one
-// after each removal of a machine, so that machine cannot read the other datacenter either. Pure.
+// Decides what the link to another datacenter asks there, and what this cluster tells its hosts.
+// Only core nodes have the key that renews the link. Hosts get a key that follows from it, the delegate. They get
+// another one after each removal of a machine, so that this machine cannot read the other datacenter either. Pure.
 
 import { createHash, createPublicKey, X509Certificate } from 'node:crypto';
 import { validityOf } from '../../common/tls/validity.ts';
-import {
-  expulsionRecord,
-  type HostRecord,
-  hostRecords,
-  type LinkRecord,
-  linkRecords,
-} from '../../registry/records/access/join-records.ts';
+import { expulsionRecord, type LinkRecord, linkRecords } from '../../registry/records/access/join-records.ts';
 import { dnsLabel } from '../../registry/records/names/dns-label.ts';
 import {
   type DatacenterRecord,
@@ -19,21 +13,10 @@ import {
 } from '../../registry/records/routing/datacenter-record.ts';
 import { digestsIn, keyDigest } from '../trust/authority.ts';
 import type { Question } from '../trust/join-client.ts';
-import { type HostAnswer, hostAnswerSchema, JoinRefused, joinPaths, type ReaderRequest } from '../trust/join-routes.ts';
+import { type HostAnswer, hostAnswerSchema, joinPaths, type ReaderRequest } from '../trust/join-routes.ts';
 import type { JoinToken } from '../trust/join-token.ts';
 import { endpointsOf, endpointUrl } from '../trust/machine-files.ts';
 import { keyOfLink } from '../trust/shared-key.ts';
-import {
-  belongsToOther,
-  claimOf,
-  clearingOf,
-  type HostCase,
-  type HostStep,
-  isValid,
-  type Received,
-  termsOf,
-} from './host-case.ts';
-import { judgeToken } from './judge-token.ts';
 import type { Change } from './known-records.ts';
 
 function derived(secret: string, purpose: string): string {
@@ -52,7 +35,7 @@ export function newLink(
   return { node, secret, hasOwnUrls };
 }
 
-/** `expulsion` is the revision of that key. */
+/** `expulsion` is the revision of `expulsionRecord`, which grows with each removal of a machine. */
 export function linkQuestion(
   link: LinkRecord,
   expulsion: number,
@@ -126,37 +109,6 @@ export function linkedRecord(
   return nowMs >= startMs && nowMs < (startMs + endMs) / 2 ? before : after;
 }
 
-/** The link of another datacenter is a host that only reads. `delegate` is the digest of the key in its request. */
-export function admitReader(
-  { nowMs, records, signer }: Pick<HostCase, 'records' | 'signer' | 'nowMs'>,
-  request: Received<ReaderRequest>,
-  delegate: string,
-): HostStep {
-  const { key, node, secret, uses = signer } = request;
-  const link = records.hosts.get(node);
-  if (link?.key === key && link.delegate !== undefined) {
-    const former = link.delegate === delegate ? link.formerDelegate : link.delegate;
-    const formerDelegate = request.keepsFormer ? former : undefined;
-    if (link.delegate === delegate && link.formerDelegate === formerDelegate && link.signer === uses)
-      return { sign: link };
-    return { writes: { [hostRecords.key(node)]: { ...link, delegate, formerDelegate, signer: uses } } };
-  }
-  if (secret === undefined) throw new JoinRefused('the token of this link was revoked; it needs a new one', 'removed');
-  const token = judgeToken(records, secret, { ...request, kind: 'host' }, nowMs);
-  if (!isValid(token)) throw token;
-  if (token.record.isReader !== true)
-    throw new JoinRefused('a link needs a token of "rollcall join-token create --reader"');
-  // Its name follows from its key, so it can take that of no host.
-  if (link !== undefined || !node.endsWith(linkSuffix(key))) throw belongsToOther(node, node);
-  const clearing = clearingOf(records, node);
-  if (clearing !== undefined) return clearing;
-  const host: HostRecord = { key, signer, ...termsOf(token), joinedMs: nowMs, delegate };
-  return {
-    writes: { ...claimOf(node, host), ...token.spending },
-    line: ['a datacenter has been linked', { node, tokenId: token.id }],
-  };
-}
-
-function linkSuffix(key: string): string {
+export function linkSuffix(key: string): string {
   return `-link-${key.slice(0, 12)}`;
 }

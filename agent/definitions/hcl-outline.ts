@@ -52,7 +52,8 @@ class Outline {
       let labels = 0;
       for (; !/^[={}[\]]$/.test(this.#peek() ?? '='); this.#at++) labels++;
       this.#labels += labels;
-      if (this.#labels > hclLimits.labels) throw new FileProblem('is not valid HCL: an "=" is missing', name.line);
+      if (this.#labels > hclLimits.labels)
+        throw new FileProblem(`lacks an "=", or has more than ${hclLimits.labels} labels of blocks`, name.line);
       const isAssigned = this.#peek() === '=';
       if (isAssigned) this.#at++;
       if (isAssigned && this.#peek() === undefined)

@@ -7,7 +7,9 @@ import { firstNames, printableLine } from '../../common/printable-text.ts';
  */
 export function columns(header: readonly string[], rows: readonly (readonly string[])[]): string {
   const lines = [header, ...rows.map((cells) => cells.map(printableLine))];
-  const widths = header.map((_, column) => Math.max(...lines.map((cells) => (cells[column] ?? '').length)));
+  const widths = header.map((_, column) =>
+    lines.reduce((width, cells) => Math.max(width, cells[column]?.length ?? 0), 0),
+  );
   return lines
     .map(
       (cells) =>

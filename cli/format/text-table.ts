@@ -11,7 +11,9 @@ export function textTable(header: readonly string[], rows: readonly (readonly st
   const headings = header.map((text) => wrapWords(text.replaceAll('_', ' ').toUpperCase(), cellWidth));
   const cells = rows.map((row) => row.map((text) => wrapWords(printableLine(text), cellWidth)));
   const widths = headings.map((lines, column) =>
-    Math.max(...[lines, ...cells.map((row) => row[column] ?? [])].flat().map(displayWidth), 0),
+    [lines, ...cells.map((row) => row[column] ?? [])]
+      .flat()
+      .reduce((width, line) => Math.max(width, displayWidth(line)), 0),
   );
   const rule = `+${widths.map((width) => '-'.repeat(width + 2)).join('+')}+`;
   const drawn = [rule, ...drawRow(headings, widths, centred), rule];

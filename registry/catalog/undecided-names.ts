@@ -29,7 +29,7 @@ interface Facts {
 }
 
 export class UndecidedNames {
-  /** By label: the part of its grace period that is over, from 0 to 1. */
+  /** For each reason, by label: the part of the name's grace period that is over, from 0 to 1. */
   readonly #waiting = { 'stale list': new Map<string, number>(), 'empty name': new Map<string, number>() };
   /** The reader has read the whole list of this store before, and a further snapshot is no reason to wait for all names. */
   #hasReadList = false;
@@ -43,26 +43,40 @@ export class UndecidedNames {
     return stale.has(wholeList) || stale.has(label) || empty.has(label);
   }
 
-  /** Returns whether a name has stopped waiting. */
-  apply(changes: NameChanges, { hasInstances, isKeeperCurrent }: Facts): boolean {
-    const { 'stale list': stale, 'empty name': empty } = this.#waiting;
+  /** Returns whether a name may have stopped waiting. */
+  apply(changes: NameChanges, facts: Facts): boolean {
     const listed = [...changes.listed].filter((label) => label !== wholeList);
-    if (changes.isSnapshot) empty.clear();
-    if (changes.isNewStore) this.#hasReadList = false;
-    const unlisted = [...changes.unlisted].filter((label) => empty.delete(label));
+    const ended = [this.#applyEmptyNames(changes, listed, facts), this.#applyStaleList(changes, listed, facts)];
+    return ended.includes(true);
+  }
 
-    const hasList = changes.listed.has(wholeList);
-    const isForAll = hasList && (!this.#hasReadList || stale.has(wholeList));
-    this.#hasReadList ||= hasList;
-    const unsure = isKeeperCurrent ? [] : isForAll ? [wholeList] : listed;
-    for (const label of [...unsure, ...(hasList ? changes.vanished : [])]) stale.set(label, 0);
-    for (const label of listed) if (!hasInstances(label)) empty.set(label, 0);
-
-    const { size } = this;
-    if (isKeeperCurrent) stale.clear();
-    for (const label of empty.keys()) if (hasInstances(label)) empty.delete(label);
+  /** A listed name waits while it has no instances. */
+  #applyEmptyNames({ isSnapshot, unlisted }: NameChanges, listed: readonly string[], facts: Facts): boolean {
+    const empty = this.#waiting['empty name'];
+    if (isSnapshot) empty.clear();
+    const decided = [...empty.keys()].filter((label) => unlisted.has(label) || facts.hasInstances(label));
+    for (const label of decided) empty.delete(label);
+    for (const label of listed) if (!facts.hasInstances(label)) empty.set(label, 0);
     assert(!empty.has(wholeList), 'only a stale list concerns all names');
-    return unlisted.length > 0 || this.size < size;
+    return decided.length > 0;
+  }
+
+  /** What the reader learns while the keeper is behind waits until the keeper has caught up. */
+  #applyStaleList(changes: NameChanges, listed: readonly string[], { isKeeperCurrent }: Facts): boolean {
+    const stale = this.#waiting['stale list'];
+    const hasList = changes.listed.has(wholeList);
+    const isFirstList = hasList && (changes.isNewStore || !this.#hasReadList);
+    this.#hasReadList = hasList || (this.#hasReadList && !changes.isNewStore);
+    if (isKeeperCurrent) {
+      const hadAny = stale.size > 0 || (hasList && changes.vanished.size > 0);
+      stale.clear();
+      return hadAny;
+    }
+    // Without an earlier list to compare with, the reader cannot tell which names are missing.
+    const concernsAll = isFirstList || (hasList && stale.has(wholeList));
+    for (const label of concernsAll ? [wholeList] : listed) stale.set(label, 0);
+    if (hasList) for (const label of changes.vanished) stale.set(label, 0);
+    return false;
   }
 
   /** Lets this time pass. Returns whether a name has stopped waiting. */

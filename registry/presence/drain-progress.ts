@@ -6,7 +6,7 @@
 import { isDenied } from '../../common/client/is-denied.ts';
 import { printableLine } from '../../common/printable-text.ts';
 import type { Call } from '../../common/wire/api/call.ts';
-import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
+import { type KeyValue, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { drainRecords } from '../records/drains/drained-instances.ts';
 import {
@@ -62,10 +62,8 @@ export async function confirmationSpreadMs(
   call: Call,
 ): Promise<number> {
   try {
-    const names = [...new Set(instances.map((instance) => instance.service))];
-    const readers = (await readerRecords.values({ service, call: () => call })).filter(
-      ({ follows }) => follows === undefined || names.some((name) => Object.hasOwn(follows, name)),
-    );
+    const names = servicesOf(instances);
+    const readers = (await readerRecords.values({ service, call: () => call })).filter((it) => isConcerned(it, names));
     return Math.ceil(Math.max(0, readers.length - promptReadersMax) * msPerReader);
   } catch (error) {
     // A user who may set marks is not refused for that.
@@ -83,43 +81,70 @@ export async function drainProgress(
 ): Promise<ClusterProgress> {
   const { kvs } = await (remote?.service ?? service).range(RangeRequest.create(readerRecords.range), call);
   const records = kvs.flatMap(({ value }) => readerRecords.parse(value) ?? []);
-  const names = [...new Set(instances.map((instance) => instance.service))];
-  const followedBy = ({ follows = {} }: Reader): string[] => names.filter((name) => Object.hasOwn(follows, name));
-  const readers = (remote === undefined ? records : records.flatMap((record) => readersOfUs(record, remote))).filter(
-    (reader: Reader) => reader.follows === undefined || followedBy(reader).length > 0,
-  );
-  const marked = new Map<string, number>();
-  for (const name of new Set(readers.flatMap(followedBy))) {
-    const marks = await drainRecords.revisions({ service, call: () => call }, { below: `${name}/` });
-    marked.set(
-      name,
-      [...marks.values()].reduce((newest, at) => (at <= revision ? Math.max(newest, at) : newest), 0),
-    );
-  }
+  const names = servicesOf(instances);
+  const all = remote === undefined ? records : records.flatMap((record) => readersOfUs(record, remote));
+  const readers = all.filter((reader: Reader) => isConcerned(reader, names));
+  const marks = await newestMarks(service, call, new Set(readers.flatMap((it) => followed(it, names))), revision);
   const isBehind = (reader: Reader): boolean =>
     reader.follows === undefined
       ? reader.revision < revision
-      : followedBy(reader).some((name) => reader.follows![name]! < marked.get(name)!);
-  const behind = readers.filter(isBehind).map(({ name }) => name);
-  // Such a reader may have read a service just before its mark.
-  const undecided = (remote === undefined ? kvs : []).flatMap(({ modRevision, value }) => {
-    const record = modRevision < revision && value.includes('"isAdding"') ? readerRecords.parse(value) : undefined;
-    return record?.isAdding && record.follows && followedBy(record).length < names.length ? record.name : [];
-  });
+      : followed(reader, names).some((name) => reader.follows![name]! < marks.get(name)!);
+  const adding = remote === undefined ? readersAddingServices(kvs, names, revision) : [];
+  const behind = new Set([...readers.filter(isBehind).map(({ name }) => name), ...adding]);
   const drained = new Set(instances.map(nameOf));
   const open = readers
     .flatMap(({ name, open = [] }) => open.map((traffic) => ({ ...traffic, reader: name })))
     .filter((traffic) => drained.has(nameOf(traffic)));
   const isUnconfirmed = ({ direct }: OpenTraffic): boolean => direct?.state === 'unconfirmed';
   const clients = new Set(open.filter(isUnconfirmed).map(directClientsText));
-  const missing = [...behind, ...undecided.filter((name) => !behind.includes(name)), ...clients];
   return {
     open: open.filter((traffic) => !isUnconfirmed(traffic)),
-    confirmed: readers.length - behind.length,
-    missing: missing.sort(),
+    confirmed: readers.filter(({ name }) => !behind.has(name)).length,
+    missing: [...behind, ...clients].sort(),
     readers: kvs.map(({ key }) => readerOfName(readerRecords.nameOf(key))),
     ttlSeconds: Math.max(0, ...readers.map(({ ttlSeconds }) => ttlSeconds)),
   };
+}
+
+function servicesOf(instances: Drain['instances']): string[] {
+  return [...new Set(instances.map(({ service }) => service))];
+}
+
+/** A reader without `follows` follows the whole registry, and has one revision for all of it. */
+function isConcerned(reader: Reader, services: readonly string[]): boolean {
+  return reader.follows === undefined || followed(reader, services).length > 0;
+}
+
+/** Those of the services for which the reader has a revision of their own. */
+function followed({ follows = {} }: Reader, services: readonly string[]): string[] {
+  return services.filter((name) => Object.hasOwn(follows, name));
+}
+
+/** For each service, the revision of its last mark up to `revision`. A reader of that service must have reached it. */
+async function newestMarks(
+  service: Pick<Service, 'range'>,
+  call: Call,
+  services: Iterable<string>,
+  revision: number,
+): Promise<Map<string, number>> {
+  const newest = new Map<string, number>();
+  for (const name of services) {
+    const marks = await drainRecords.revisions({ service, call: () => call }, { below: `${name}/` });
+    const upToDrain = marks.values().filter((at) => at <= revision);
+    newest.set(
+      name,
+      upToDrain.reduce((a, b) => Math.max(a, b), 0),
+    );
+  }
+  return newest;
+}
+
+/** They may have begun to follow a drained service just before its mark, and have not said so yet. */
+function readersAddingServices(kvs: readonly KeyValue[], services: readonly string[], revision: number): string[] {
+  return kvs.flatMap(({ modRevision, value }) => {
+    const record = modRevision < revision && value.includes('"isAdding"') ? readerRecords.parse(value) : undefined;
+    return record?.isAdding && record.follows && followed(record, services).length < services.length ? record.name : [];
+  });
 }
 
 /** `gRPC Go at 127.0.0.1:41234 and 2 more through host on host-a` */

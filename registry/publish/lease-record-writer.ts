@@ -1,5 +1,9 @@
 // Decides what the record of the agent's lease says, and knows whether the cluster has it. The record
 // is one of the wanted ones, so a pass of registrar.ts plans its puts like all others.
+//
+// The record calls its lease complete once everything that the agent wants is registered under it. If the cluster denies
+// the put, the record stops being wanted, so that the instances are registered without it. A task then wants it again
+// from time to time, starts a pass, and waits for the outcome of that put.
 
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
@@ -26,6 +30,7 @@ export class LeaseRecordWriter {
   /** A user who may not write the record still registers, so the record is not wanted until `#task` runs. */
   #isDenied = false;
   readonly #task: Task;
+  /** Tells `#task` the outcome of the next put. */
   #onPut: ((isWritten: boolean) => void) | undefined;
   /** The last lease whose record has reached the cluster. */
   #announcedLeaseId: bigint | undefined;
@@ -89,7 +94,7 @@ export class LeaseRecordWriter {
     const { all, leaseKey } = this.#options.wanted;
     if (this.#lease === undefined || leaseKey === undefined || this.#lease.isComplete) return false;
     if (this.#leasesGranted < this.#firstCompleteLease) return false;
-    // A namesake may keep the record of the node for ever.
+    // Another agent with the same node name may keep the record of the node for ever.
     if (![...(all?.keys() ?? [])].every((key) => key.startsWith(nodeRecords.prefix) || isRegistered(key))) return false;
     this.#lease = { ...this.#lease, isComplete: true };
     return true;

@@ -1,3 +1,11 @@
+// Deletes the keys whose lifetime has ended, once an hour. kind-sweep.ts does that for one kind of record; this file
+// decides when, and who. The leader of the core nodes sweeps all kinds. On etcd, the keeper sweeps those of the registry,
+// and a host those of Consul's KV, if nobody else has done that for a day.
+//
+// A key ends with its age, or with its owner. Ages come from the calendar, a stored table of revisions and elapsed
+// hours, so no wrong clock deletes anything. A key without its owner is an orphan, and ends when it has been one in an
+// unbroken series of runs.
+
 import { Task } from '../../common/runtime/tasks/task.ts';
 import { unless } from '../../common/wire/api/errors.ts';
 import { get } from '../../common/wire/api/txn.ts';
@@ -63,15 +71,20 @@ export class Sweep {
     const before = this.#sweptRevision;
     this.#sweptRevision = swept?.responseRange?.kvs[0]?.modRevision ?? 0;
     if (this.#sweptRevision === before) await this.#run();
-    else for (const kind of this.#kinds) kind.forgetOrphans();
+    else this.#leaveOutRun();
     return dayMs;
+  }
+
+  /** An owner may be there during this run, so the series of each orphan is broken. */
+  #leaveOutRun(): void {
+    for (const kind of this.#kinds) kind.forgetOrphans();
   }
 
   async #run(): Promise<number> {
     const { clock, isInCharge } = this.#options;
     const time = isInCharge?.() === false ? undefined : await this.#calendar.read();
     if (time === undefined) {
-      for (const kind of this.#kinds) kind.forgetOrphans();
+      this.#leaveOutRun();
       return hourMs;
     }
     const withKeys: RecordKind[] = [];
@@ -79,8 +92,10 @@ export class Sweep {
       const hadKeys = await unless(['permissionDenied'], () => sweep.run(time.calendar, () => this.#task.isStopped));
       if (hadKeys) withKeys.push(sweep.kind);
     }
+    // A cluster in which nothing ages is spared the hourly write.
     if (withKeys.some(({ lifetime }) => lifetime.by === 'age')) await time.save();
     else this.#calendar.skip();
+    // This tells the hosts that they need not sweep.
     if (withKeys.some(({ area }) => area === kvPrefix)) {
       const written = await tryWrite(this.#options, kvSweepRecord.key(), String(clock.wallMs()));
       this.#sweptRevision = written ?? this.#sweptRevision;

@@ -53,7 +53,10 @@ export class Alarms {
     return this.#full;
   }
 
-  /** Why the member's alarm is listed; undefined if it is not. `quota`: an older release has raised it. */
+  /**
+   * Why the member's alarm is listed; undefined if it is not. `call`: an operator has raised it. `full`: the member has
+   * reached its quota. `quota`: the same as stored up to 0.4.0, which quota.ts replaces.
+   */
   reason(memberId: bigint, alarm: number): 'call' | 'quota' | 'full' | undefined {
     const raised = this.#raised.get(keyOf(memberId, alarm));
     if (raised !== undefined) return raised.byQuota ? 'quota' : 'call';

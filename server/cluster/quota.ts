@@ -96,7 +96,7 @@ export class Quota {
     this.#timer.cancel();
   }
 
-  /** Raises or clears alarms, depending on the size. */
+  /** Raises or clears alarms, depending on the size. `Alarms.reason` explains the reasons. */
   #tend(): void {
     const { bytesMax = Number.POSITIVE_INFINITY, usedBytes, memberId, alarms } = this.#options;
     const used = usedBytes();
@@ -105,8 +105,8 @@ export class Quota {
     else if (used > bytesMax || reason === 'quota') this.#raise();
     // The member that has raised an alarm may be down.
     for (const [member, quotaBytes] of alarms.fullMembers) {
-      const isOver = used < quotaBytes * lowWaterShare && alarms.reason(member, AlarmType.NOSPACE) === 'full';
-      if (isOver && member !== memberId) this.#clear(member);
+      const hasRoomAgain = used < quotaBytes * lowWaterShare && alarms.reason(member, AlarmType.NOSPACE) === 'full';
+      if (hasRoomAgain && member !== memberId) this.#clear(member);
     }
   }
 
@@ -133,7 +133,7 @@ export class Quota {
     this.#propose(memberId, 0);
   }
 
-  /** See `AlarmCommand.fullAtBytes`. */
+  /** Deactivates the member's alarm, and in the same command notes it as full at `fullAtBytes`, unless that is 0. */
   #propose(memberId: bigint, fullAtBytes: number): void {
     const { DEACTIVATE: action } = AlarmRequestAlarmAction;
     this.#proposing = this.#options

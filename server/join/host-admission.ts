@@ -4,9 +4,9 @@
 import { createPublicKey, type KeyObject } from 'node:crypto';
 import { agentUser } from '../../access/etcd-roles/wanted-access.ts';
 import { admitHost, holderOf, leave } from '../../access/identity/admit-host.ts';
+import { admitReader } from '../../access/identity/admit-reader.ts';
 import type { HostCase, HostStep, Received } from '../../access/identity/host-case.ts';
 import { claimKey, claimOfKey, foldedName, type KnownRecords } from '../../access/identity/known-records.ts';
-import { admitReader } from '../../access/identity/link.ts';
 import { clearHost } from '../../access/join/end-access.ts';
 import type { JoinStore } from '../../access/join/join-store.ts';
 import { keyDigest, renewalAfterMs, trustedPem } from '../../access/trust/authority.ts';

@@ -27,9 +27,9 @@ export type ServiceView = { readonly entries: readonly ConsulEntry[] } | { reado
 
 export interface ConsulCatalogOptions extends RoleEnvironment {
   readonly api: ConsulApi;
-  /** Throws if the instances come from another one. */
+  /** Throws if this is not the expected datacenter. */
   readonly confirm: (datacenter: string) => void;
-  /** It has been read. Names are in lower case, because Consul ignores their case. */
+  /** The service has been read. Names are in lower case, because Consul ignores their case. */
   readonly onService: (name: string) => void;
   readonly onNodes: () => void;
   /** `trouble` or `isCurrent` may have changed. */
@@ -45,8 +45,8 @@ export class ConsulCatalog {
   readonly #services = new Map<string, ServiceView>();
   /** The service that has each id on each node, by `consulServiceKey`. */
   readonly #places = new Map<string, string>();
-  /** The services whose view is known to be old. A read that begins later finds the same token at its end. */
-  readonly #outdated = new Map<string, object>();
+  /** The services whose view is known to be old. Each `readAgain` sets a new symbol, which only a later read removes. */
+  readonly #outdated = new Map<string, symbol>();
   /** The paths of the lists that were filtered. */
   readonly #filtered = new Set<string>();
   /** The tags of each listed service, as text. */
@@ -95,7 +95,7 @@ export class ConsulCatalog {
     return this.#filtered.size === 0 && this.#lists.every(({ isLoaded, trouble }) => isLoaded && !trouble);
   }
 
-  /** So have the services, as far as is known. */
+  /** The lists are whole, and no service waits to be read again. */
   get isCurrent(): boolean {
     return this.isWhole && !this.#queue.isBehind;
   }
@@ -122,7 +122,7 @@ export class ConsulCatalog {
 
   /** It is known to have changed. */
   readAgain(name: string): void {
-    this.#outdated.set(name, {});
+    this.#outdated.set(name, Symbol());
     this.#queue.hurry([name]);
   }
 
@@ -149,7 +149,7 @@ export class ConsulCatalog {
     this.#retry.cancel();
   }
 
-  /** Returns whether that has changed. */
+  /** Notes whether the token's rights have shortened this list. Returns true if that is news. */
   #noteFilter(path: string, { isFiltered }: ConsulAnswer): boolean {
     if (isFiltered === this.#filtered.has(path)) return false;
     if (isFiltered) this.#filtered.add(path);
@@ -166,6 +166,7 @@ export class ConsulCatalog {
     this.#nodesChanged(changed.map(({ Node }) => Node));
   }
 
+  /** `isNew`: the catalog has changed in some way, so any service may have. */
   #seeNames(tagsByName: Readonly<Record<string, unknown>>, isNew: boolean): void {
     const before = this.#listed;
     const rows = Object.entries(tagsByName).map(([name, tags]) => [name.toLowerCase(), sortedText(tags)] as const);

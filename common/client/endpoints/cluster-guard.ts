@@ -145,9 +145,7 @@ export class ClusterGuard {
     return this.#until(isDecided, firstAnswerMs);
   }
 
-  /**
-   * Resolves when the condition holds, or after `waitMs`. Checks it whenever an endpoint changes.
-   */
+  /** Resolves when the condition holds, or after `timeoutMs`. Checks it whenever an endpoint changes. */
   async #until(condition: () => boolean, timeoutMs: number): Promise<void> {
     const isMet = (): boolean => this.#closed || condition();
     await waitUntil(this.#options.clock, { isMet, changes: toldTo(this.#waiting), timeoutMs });

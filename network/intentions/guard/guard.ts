@@ -1,5 +1,6 @@
-// Keeps the last plan of the host in the kernel and on disk. The guard decides nothing about callers. It
-// only spares SSH, whatever the plan says, and leaves out all rules while the machine is open.
+// The guard is the process that may change the firewall. It keeps the last plan of the host (../plan.ts) in the kernel
+// and on disk, and tells the host whom the kernel has refused. It decides nothing about callers, with two exceptions:
+// it never filters SSH, and it filters nothing while an operator has opened the machine with `rollcall guard open`.
 
 import { assert } from '../../../common/runtime/assert.ts';
 import { messageOf } from '../../../common/runtime/error-text.ts';
@@ -18,12 +19,14 @@ const auditMs = 30_000;
 const unclosedMs = 2_000;
 const retry = { minMs: 50, maxMs: 2_000 } as const;
 
+type Machine = Pick<GuardStatus, 'isOpen' | 'sshPorts'>;
+/** Whether the kernel had other rules before it took a plan. */
+type Load = 'changed' | 'unchanged';
+type CurrentPlan = { readonly plan: Plan; isSaved: boolean };
+
 /** What the kernel must have. Undefined if the guard does not know, and so changes nothing. */
-export function effectivePlan(
-  plan: Plan | undefined,
-  { isOpen, sshPorts }: Pick<GuardStatus, 'isOpen' | 'sshPorts'>,
-): Plan | undefined {
-  // Connections that begin now must still have a user when the machine is closed again.
+export function effectivePlan(plan: Plan | undefined, { isOpen, sshPorts }: Machine): Plan | undefined {
+  // New connections still get their user's id, which the proxy needs when the machine is closed again.
   if (isOpen) return { ...emptyPlan, stamped: plan?.stamped ?? [] };
   if (plan === undefined) return undefined;
   const rules = plan.doors.map((rule) => {
@@ -43,7 +46,7 @@ export class Guard {
   /** The plan that the host has sent and the kernel has not yet got. `#keep` clears it. */
   #offered: Plan | undefined;
   /** The last plan that the kernel has taken, or at the start the one on disk. */
-  #current: { readonly plan: Plan; isSaved: boolean } | undefined;
+  #current: CurrentPlan | undefined;
   /** The outcome of the last `#keep`. */
   #status: Omit<GuardStatus, 'knocks'> = { digest: '', isOpen: false, sshPorts: [] };
   /** When the open connections must be compared with the plan again, on the monotonic clock. */
@@ -73,16 +76,17 @@ export class Guard {
     });
   }
 
-  /** Applies the plan, if there is one. The first answer to a host has all that the kernel has noted. One call at a time. */
+  /**
+   * Applies the plan, if there is one. The answer has the senders that the kernel has refused, and the ports to which NAT
+   * has led packets. The first answer to a host has all of them, later ones only the new. One call at a time.
+   */
   async ask(plan: Plan | undefined, isFirst: boolean): Promise<GuardStatus> {
-    // Before the change, which may remove rules together with their records.
-    const { knocks, leads } = await this.#denials.read(
-      this.#status.isOpen ? [] : (this.#current?.plan.doors ?? []),
-      isFirst,
-    );
+    // The change may remove rules together with their records, so these are read first.
+    const rules = this.#status.isOpen ? [] : (this.#current?.plan.doors ?? []);
+    const { knocks: denied, leads: natTargets } = await this.#denials.read(rules, isFirst);
     this.#offered = plan;
     if (plan !== undefined || this.#files.isOpen !== this.#status.isOpen) await this.#keeping.runNow();
-    return { ...this.#status, ...this.#denials.report(knocks), leads, knowsVia: true };
+    return { ...this.#status, ...this.#denials.report(denied), leads: natTargets, knowsVia: true };
   }
 
   /** The kernel keeps the plan. */
@@ -96,49 +100,69 @@ export class Guard {
     const [offered, before] = [this.#offered, this.#status];
     this.#offered = undefined;
     const machine = { isOpen: this.#files.isOpen, sshPorts: await readSshPorts() };
-    const problems: string[] = [];
-    /** Undefined if the step has failed. */
-    const tried = <T>(what: string, step: Promise<T>): Promise<T | undefined> =>
-      step.catch((error: unknown) => void problems.push(`cannot ${what}: ${messageOf(error)}`));
+    const steps = new Steps();
 
-    const applied = offered && (await tried('apply the plan', this.#load(effectivePlan(offered, machine))));
-    if (offered && applied) this.#current = { plan: offered, isSaved: false };
-    const current = this.#current;
-    const effective = effectivePlan(current?.plan, machine);
-    const loaded = applied ?? (await tried('restore the plan', this.#load(effective)));
+    const load = await this.#loadOfferedOrLast(offered, machine, steps);
     const hasSwitched = machine.isOpen !== before.isOpen;
     if (hasSwitched) log.warn(`this machine is ${machine.isOpen ? 'open: no intention applies' : 'guarded again'}`);
-    else if (loaded === 'changed' && !applied) log.info('put the last plan back into the kernel');
+    if (load === 'changed' || hasSwitched) this.#auditDueMs = Number.NEGATIVE_INFINITY;
 
-    if (loaded === 'changed' || hasSwitched) this.#auditDueMs = Number.NEGATIVE_INFINITY;
-    if (loaded && clock.monotonicMs() >= this.#auditDueMs)
-      await tried('close denied connections', this.#audit(effective));
-    if (current?.isSaved === false) {
-      await tried(
-        'save the plan',
-        this.#files.savePlan(current.plan).then(() => (current.isSaved = true)),
-      );
-    }
+    const current = this.#current;
+    if (load !== undefined && clock.monotonicMs() >= this.#auditDueMs)
+      await steps.attempt('close denied connections', this.#audit(effectivePlan(current?.plan, machine)));
+    if (current?.isSaved === false) await steps.attempt('save the plan', this.#save(current));
 
-    const [problem] = problems;
+    const { problem } = steps;
     assert(
-      problem !== undefined || (loaded !== undefined && current?.isSaved !== false),
+      problem !== undefined || (load !== undefined && current?.isSaved !== false),
       'what is not done is a problem',
     );
-    // One failure may be no more than a race with the firewall, and is no reason to withdraw the instances.
-    const isLost = current === undefined || (!loaded && (before.digest === '' || before.problem === problem));
-    const digest = isLost ? '' : digestOf(current.plan);
+    // An empty digest makes the host withdraw its instances. One failure may be a mere race with the firewall.
+    const failsAgain = load === undefined && (before.digest === '' || before.problem === problem);
+    const digest = current === undefined || failsAgain ? '' : digestOf(current.plan);
     this.#status = { ...machine, digest, filters: filtersOf(current?.plan), problem };
     if (problem !== undefined) throw new Error(problem);
     return this.#denials.hasUnclosed ? unclosedMs : auditMs;
   }
 
-  async #load(plan: Plan | undefined): Promise<'changed' | 'unchanged'> {
+  /** If the kernel refuses the offered plan, the last one stays. Undefined if it has taken neither. */
+  async #loadOfferedOrLast(offered: Plan | undefined, machine: Machine, steps: Steps): Promise<Load | undefined> {
+    const load = offered && (await steps.attempt('apply the plan', this.#load(effectivePlan(offered, machine))));
+    if (offered && load) {
+      this.#current = { plan: offered, isSaved: false };
+      return load;
+    }
+    const reload = await steps.attempt('restore the plan', this.#load(effectivePlan(this.#current?.plan, machine)));
+    if (reload === 'changed' && machine.isOpen === this.#status.isOpen)
+      this.#environment.log.info('put the last plan back into the kernel');
+    return reload;
+  }
+
+  async #save(current: CurrentPlan): Promise<void> {
+    await this.#files.savePlan(current.plan);
+    current.isSaved = true;
+  }
+
+  async #load(plan: Plan | undefined): Promise<Load> {
     return plan !== undefined && (await this.#table.ensure(rulesetOf(plan))) ? 'changed' : 'unchanged';
   }
 
   async #audit(plan = emptyPlan): Promise<void> {
     await this.#denials.closeConnections(plan);
     if (!this.#denials.hasUnclosed) this.#auditDueMs = this.#environment.clock.monotonicMs() + auditMs;
+  }
+}
+
+/** Steps that go on after one has failed. */
+class Steps {
+  /** The first failure. */
+  problem: string | undefined;
+
+  /** Undefined if the step fails. */
+  attempt<T>(what: string, step: Promise<T>): Promise<T | undefined> {
+    return step.catch((error: unknown) => {
+      this.problem ??= `cannot ${what}: ${messageOf(error)}`;
+      return undefined;
+    });
   }
 }

@@ -9,6 +9,15 @@
 //
 // With `--calls-via`, machines_N first sends the packets of all other interfaces to outside_N.
 //
+// The fields of a plan that choose the branches:
+//
+//   isEnforced  a refused sender is dropped; otherwise it is only recorded
+//   isRemote    the rule filters what this machine forwards to instances on other machines
+//   kept        senders that keep their open connections, but get no new ones
+//   probers     the core nodes, which probe ports with a bare SYN
+//   detour      how the rule treats packets that NAT has led to its ports
+//   spared      addresses at which a guarded port stays open
+//
 // The table tracks no connections. So the chain `harmless` recognizes replies to this machine's own connections whose
 // local port happens to be guarded. A packet that has passed a rule before NAT carries the rule's token in
 // `meta priority`, and is not judged again. If NAT leads it to a port without a rule, the chain `doorless` records that.
@@ -35,6 +44,13 @@ const probeSeconds = 180;
 /** Linux takes the ports of outgoing connections from here on. */
 const ephemeralPortMin = 32_768;
 
+interface PlacedRule extends FirewallRule {
+  /** Its position in the plan, with which the names of its chains end. */
+  readonly at: number;
+  /** The statements that let datagrams pass for which no program listens. */
+  readonly idle: readonly string[];
+}
+
 /** The sets in which the kernel records the refused senders of a rule. */
 export function senderSetsOf(id: number): readonly string[] {
   return ['ip', 'ip6', 'user'].map((kind) => `seen_${kind}_${id}`);
@@ -57,6 +73,7 @@ export function rulesetOf(plan: Plan): Ruleset {
   return nft;
 }
 
+/** The chains `harmless` and `refuse`, which all rules share, and the sets that remember this machine's own requests. */
 function addCommon(nft: TableBuilder, plan: Plan): void {
   for (const name of Object.values(newsSets)) nft.dynamicSet(name, 'inet_service', { size: 65_535 });
   const high = portsOf(plan.doors.filter(({ isRemote }) => !isRemote)).filter((port) => port >= ephemeralPortMin);
@@ -123,37 +140,55 @@ function addDispatch(
 }
 
 function addRule(nft: TableBuilder, plan: Plan, rule: FirewallRule, at: number): void {
-  const { detour, id, isEnforced, isRemote, sources, users, via } = rule;
+  const { detour, isEnforced, isRemote, via } = rule;
   // No program listens for UDP at these ports, so the log need not report such datagrams as callers.
   const idle = isEnforced || isRemote || plan.tcpOnly.length === 0 ? [] : [`udp dport ${listOf(plan.tcpOnly)} accept`];
-  const [isKept, probers] = [memberTest(rule.kept), isRemote ? [] : plan.probers];
-  if (via !== undefined) {
-    nft.add(`machines_${at}`, `iifname != ${listOf(via.interfaces.map((name) => `"${name}"`))} goto outside_${at}`);
-    nft.add(
-      `outside_${at}`,
-      `th dport >= ${ephemeralPortMin} jump harmless`,
-      ...idle,
-      ...(isEnforced ? refusedHandshakes(nft, [], isKept) : loggedHandshakes(nft, [])),
-      ...recordSenders(nft, via.id),
-      isEnforced ? 'goto refuse' : 'accept',
-    );
-  }
+  const placed = { ...rule, at, idle };
+  if (via !== undefined) addOutside(nft, placed, via);
+  addMachines(nft, placed, isRemote ? [] : plan.probers);
+  if (detour !== undefined) addAfterNat(nft, placed, detour);
+  addPrograms(nft, placed, plan.trusted);
+}
+
+/** Refuses what arrives on an interface that `--calls-via` does not name. */
+function addOutside(nft: TableBuilder, rule: PlacedRule, via: NonNullable<FirewallRule['via']>): void {
+  const { at, idle, isEnforced } = rule;
+  nft.add(`machines_${at}`, `iifname != ${listOf(via.interfaces.map((name) => `"${name}"`))} goto outside_${at}`);
+  nft.add(
+    `outside_${at}`,
+    `th dport >= ${ephemeralPortMin} jump harmless`,
+    ...idle,
+    ...(isEnforced ? refusedHandshakes(nft, []) : loggedHandshakes(nft, [])),
+    ...recordSenders(nft, via.id),
+    isEnforced ? 'goto refuse' : 'accept',
+  );
+}
+
+/** Judges other machines by their address. */
+function addMachines(nft: TableBuilder, rule: PlacedRule, probers: readonly string[]): void {
+  const { at, id, idle, isEnforced, kept, sources } = rule;
+  const isKept = memberTest(kept);
+  const otherProbers = probers.filter((address) => !isKept(address));
   nft.add(
     `machines_${at}`,
     ...nft.matches('saddr', sources).map((match) => `${match} accept`),
     ...(isEnforced ? probesOfKept(nft, probers.filter(isKept)) : []),
-    ...nft.matches('saddr', rule.kept).map((match) => `${match} tcp flags & syn == 0 accept`),
+    ...nft.matches('saddr', kept).map((match) => `${match} tcp flags & syn == 0 accept`),
     'jump harmless',
     ...idle,
-    ...(isEnforced ? refusedHandshakes(nft, probers, isKept) : loggedHandshakes(nft, probers)),
+    ...(isEnforced ? refusedHandshakes(nft, otherProbers) : loggedHandshakes(nft, probers)),
     ...recordSenders(nft, id),
     isEnforced ? 'goto refuse' : 'accept',
   );
-  if (detour !== undefined) addAfterNat(nft, detour, { at, idle, verdict: isEnforced ? 'drop' : 'accept' });
+}
+
+/** Judges the programs of this machine by their user. Root and the `trusted` users always pass. */
+function addPrograms(nft: TableBuilder, rule: PlacedRule, trusted: readonly number[]): void {
+  const { at, id, idle, isEnforced, users } = rule;
   // A packet without a user matches no comparison. It ends a closed connection, or is the kernel's own.
   nft.add(
     `programs_${at}`,
-    users === undefined ? 'accept' : `meta skuid != ${listOf([0, ...plan.trusted, ...users])} goto user_${at}`,
+    users === undefined ? 'accept' : `meta skuid != ${listOf([0, ...trusted, ...users])} goto user_${at}`,
   );
   if (users === undefined) return;
   // An open connection is left to the guard, which resets both of its ends.
@@ -167,12 +202,8 @@ function addRule(nft: TableBuilder, plan: Plan, rule: FirewallRule, at: number):
  * A packet that is between the two hooks while the rules change may lack its token. So a packet of an open
  * connection is neither recorded nor answered here. The guard finds and ends the connections that came by way of NAT.
  */
-function addAfterNat(
-  nft: TableBuilder,
-  detour: Detour,
-  rule: { at: number; idle: readonly string[]; verdict: string },
-): void {
-  const { at, idle, verdict } = rule;
+function addAfterNat(nft: TableBuilder, { at, idle, isEnforced }: PlacedRule, detour: Detour): void {
+  const verdict = isEnforced ? 'drop' : 'accept';
   const refused = nft.matches('saddr', detour.machines).map((match) => `${match} goto detour_${at}`);
   const passed = `meta priority ${detour.token} meta priority set none accept`;
   nft.add(`arrivals_${at}`, passed, ...refused, `goto machines_${at}`);
@@ -188,16 +219,11 @@ function recordSenders(nft: TableBuilder, id: number): string[] {
 }
 
 /** The SYN of a core node passes, unless it tests the guard. No probe is recorded. */
-function refusedHandshakes(
-  nft: TableBuilder,
-  probers: readonly string[],
-  isKept: (address: string) => boolean,
-): string[] {
-  const others = probers.filter((address) => !isKept(address));
+function refusedHandshakes(nft: TableBuilder, probers: readonly string[]): string[] {
   return [
     `${rst} accept`,
     `${syn} tcp option maxseg size ${testSegmentBytes} drop`,
-    ...nft.matches('saddr', others).map((match) => `${match} ${bareSyn} accept`),
+    ...nft.matches('saddr', probers).map((match) => `${match} ${bareSyn} accept`),
     `${probeSyn} drop`,
   ];
 }
