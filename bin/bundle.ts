@@ -7,6 +7,7 @@ import { copyFileSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'nod
 import { basename, join } from 'node:path';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
 import { lateLibraries } from '../common/runtime/late-libraries.ts';
+import { clientLibraries, lateBuiltins, lazyExports, librariesAsFiles, sharedLayers } from './bundle-plugins.ts';
 import { sourceCommit } from './source-commit.ts';
 
 const root = join(import.meta.dirname, '..');
@@ -31,27 +32,8 @@ const lateModules = ['agent/definitions/hcl-library.cts', 'common/x509/asn1-libr
  */
 export const unbundled = ['koffi', 'supports-color'];
 
-/**
- * An import of one of Node's modules reads all its exports. For these two, that loads a WebSocket client and
- * the system's certificates at every start, so the bundle gets them with `require`.
- */
-const lazyExports: Plugin = {
-  name: 'lazy-exports',
-  setup(bundler) {
-    bundler.onResolve({ filter: /^(node:)?(http|tls)$/ }, ({ kind, path }) =>
-      kind === 'import-statement' ? { path, namespace: 'required' } : undefined,
-    );
-    bundler.onLoad({ filter: /./, namespace: 'required' }, ({ path }) => ({
-      contents: `module.exports = require('${path}');`,
-    }));
-  },
-};
-
 const programOptions = {
-  entryPoints: [
-    { in: join(root, 'bin/entry.ts'), out: 'main' },
-    ...threads.map((path) => ({ in: join(root, path), out: basename(path, '.ts') })),
-  ],
+  entryPoints: ['bin/servers.ts', ...threads],
   entryNames: '[name]',
   outdir: program,
   bundle: true,
@@ -75,17 +57,17 @@ const programOptions = {
 
 const lateOptions = {
   ...programOptions,
-  entryPoints: lateModules.map((path) => join(root, path)),
+  entryPoints: [...lateModules, ...clientLibraries.map((name) => ({ in: name, out: basename(name) }))],
   format: 'cjs',
   outExtension: { '.js': '.cjs' },
   splitting: false,
   banner: {},
 } satisfies BuildOptions;
 
-/** Shared files would bring these processes the code of all roles. They read no file that needs a late library. */
-const privilegedOptions = {
+/** Shared files would bring these the code of all roles. They read no file that needs a late library. */
+const aloneOptions = {
   ...programOptions,
-  entryPoints: [join(root, 'bin/privileged.ts')],
+  entryPoints: ['bin/main.ts', 'bin/command-first.ts', 'bin/privileged.ts'],
   splitting: false,
   external: [...unbundled, '@humanwhocodes/momoa', ...Object.keys(lateLibraries)],
 } satisfies BuildOptions;
@@ -104,12 +86,21 @@ export async function programFiles(
     // Otherwise winston loads a library of colors for its own debugging.
     'process.env.NODE_ENV': JSON.stringify('production'),
   };
-  const plugins = [lazyExports, ...(options.plugins ?? [])];
-  const common = { ...options, define, plugins, write: false } as const;
+  const common = (...plugins: Plugin[]) => ({
+    ...options,
+    define,
+    plugins: [...plugins, ...(options.plugins ?? [])],
+    write: false as const,
+  });
   const results = await Promise.all([
-    build({ ...programOptions, ...common }),
-    build({ ...lateOptions, ...common }),
-    build({ ...privilegedOptions, ...common, external: privilegedOptions.external }),
+    build({ ...programOptions, ...common(lazyExports) }),
+    build({
+      ...programOptions,
+      ...common(lateBuiltins, librariesAsFiles, sharedLayers),
+      entryPoints: ['bin/client.ts'],
+    }),
+    build({ ...lateOptions, ...common(lazyExports) }),
+    build({ ...aloneOptions, ...common(lateBuiltins), external: aloneOptions.external }),
   ]);
   const modules = results
     .flatMap(({ outputFiles }) => outputFiles)

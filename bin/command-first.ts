@@ -1,20 +1,12 @@
 // Moves global flags from before a role, a sync or another command of `bin/` to after it, where that
 // command reads them. Client verbs find their flags themselves.
 
-/** `commands`: their first words. Returns `argv` if it names none of them after global flags. */
-export async function withCommandFirst(
-  argv: readonly string[],
-  commands: readonly string[],
-): Promise<readonly string[]> {
-  const isFlag = (word: string | undefined): boolean => word?.startsWith('-') === true && word !== '--';
-  const mayNeedIt = isFlag(argv[0])
-    ? argv.some((word) => commands.includes(word))
-    : argv[0] === 'sync' && isFlag(argv[1]);
-  if (!mayNeedIt) return argv;
-  const [{ parseFlags }, { globalOptions }] = await Promise.all([
-    import('../common/config/flags.ts'),
-    import('../cli/settings/global-options.ts'),
-  ]);
+import { globalOptions } from '../cli/settings/global-options.ts';
+import { parseFlags } from '../common/config/flags.ts';
+import { otherCommands } from './commands.ts';
+
+/** Returns `argv` if it names no such command after global flags. */
+export function withCommandFirst(argv: readonly string[]): readonly string[] {
   const [command, flags]: [string[], string[]] = [[], []];
   let rest = argv;
   do {
@@ -29,5 +21,5 @@ export async function withCommandFirst(
     command.push(words[0]!);
     rest = words.slice(1);
   } while (command.join() === 'sync');
-  return commands.includes(command[0]!) ? [...command, ...flags, ...rest] : argv;
+  return otherCommands.includes(command[0]!) ? [...command, ...flags, ...rest] : argv;
 }

@@ -16,8 +16,9 @@ import { commandName } from './command-name.ts';
 import { devGuide } from './dev-guide.ts';
 import { type DevPorts, startOnPorts } from './dev-ports.ts';
 import { devHelp } from './help.ts';
+import type { RunContext } from './process-shell.ts';
 import { loadRole } from './roles.ts';
-import { loggerFor, type RunContext } from './run-role.ts';
+import { loggerFor } from './run-role.ts';
 import { supervise } from './supervise.ts';
 import { allocateYoung } from './young-objects.ts';
 

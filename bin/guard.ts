@@ -20,7 +20,7 @@ import { portsOf, rulesetOf } from '../network/intentions/guard/ruleset.ts';
 import { defaultGuardSocket, emptyPlan, type Plan } from '../network/intentions/plan.ts';
 import { checkPrivilege } from '../network/nft/nft.ts';
 import { guardSummary } from './help.ts';
-import type { RunContext } from './run-role.ts';
+import type { RunContext } from './process-shell.ts';
 import { supervise } from './supervise.ts';
 
 const text = { kind: 'string', section: 'Guard' } as const;

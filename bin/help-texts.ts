@@ -1,9 +1,8 @@
-// Renders the help of every command for entry.ts, with the functions that the commands use themselves.
+// Renders the help of every command for main.ts, with the functions that the commands use themselves.
 
 import { withExamples } from '../cli/examples.ts';
-import { verbSummaries } from '../cli/main.ts';
 import { groupHelp, verbHelp } from '../cli/verb-help.ts';
-import { groupNames, verbs } from '../cli/verbs.ts';
+import { groupNames, loadVerbs, verbSummaries } from '../cli/verbs.ts';
 import { realClock } from '../common/runtime/real-clock.ts';
 import { systemRandom } from '../common/runtime/system-random.ts';
 import { runDev } from './dev.ts';
@@ -18,11 +17,11 @@ import { runValidate } from './validate.ts';
 /** By command; the overview has the empty name. */
 export async function helpTexts(): Promise<Map<string, string>> {
   const texts = new Map([
-    ['', overview(verbSummaries)],
+    ['', overview(await verbSummaries())],
     ['sync', withExamples(syncHelp())],
   ]);
-  for (const group of groupNames()) texts.set(group, groupHelp(group));
-  for (const verb of verbs) texts.set(verb.name, verbHelp(verb));
+  for (const group of groupNames) texts.set(group, await groupHelp(group));
+  for (const verb of await loadVerbs()) texts.set(verb.name, verbHelp(verb));
   for (const name of [...roleNames, ...syncNames]) {
     texts.set(name, withExamples(roleHelp(name, roleTable(await loadRole(name)))));
   }

@@ -9,8 +9,16 @@ import type { Writable } from 'node:stream';
 import { nameThisProcess } from '../common/linux/processes.ts';
 import { printableText } from '../common/printable-text.ts';
 import { attempt } from '../common/runtime/attempt.ts';
+import type { Clock } from '../common/runtime/clock.ts';
 import { maskUrls } from '../common/runtime/mask-urls.ts';
+import type { Random } from '../common/runtime/random.ts';
 import { StartError, type StopSignal, UsageError } from '../common/runtime/role.ts';
+
+export interface RunContext {
+  readonly shell: ProcessShell;
+  readonly clock: Clock;
+  readonly random: Random;
+}
 
 export interface ProcessShell {
   readonly env: Readonly<Record<string, string | undefined>>;

@@ -1,6 +1,6 @@
 // What every command has around it: the name and command line of its process, the handlers of fatal
 // errors, the return of free memory, the text of a failure, and the exit.
-// main.ts and privileged.ts say which command runs.
+// client.ts, servers.ts and privileged.ts say which command runs.
 
 import { withoutJoinTokens } from '../access/trust/join-token.ts';
 import { givenValues, withoutLines, withoutValues } from '../common/config/rejected-values.ts';

@@ -16,24 +16,17 @@ import { keepSockets, keepSocketsOnRequest, keepsSockets } from '../common/port/
 import { ProxyInstead } from '../common/port/serve/proxy-mode.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { LimitList } from '../common/runtime/limits/limit-list.ts';
-import type { Random } from '../common/runtime/random.ts';
 import { type RoleEnvironment, type RunningRole, type StopSignal, UsageError } from '../common/runtime/role.ts';
 import { TaskList } from '../common/runtime/tasks/task-list.ts';
 import { versionText } from '../common/version-text.ts';
 import { createLogger } from '../common/winston-log.ts';
 import { defaultDataDir } from '../host/default-data-dir.ts';
 import { roleHelp } from './help.ts';
-import type { ProcessShell } from './process-shell.ts';
+import type { RunContext } from './process-shell.ts';
 import { loadRoleSettings } from './role-settings.ts';
 import { loadRole, roles, roleTable, type ServingName } from './roles.ts';
 import { supervise } from './supervise.ts';
 import { allocateYoung } from './young-objects.ts';
-
-export interface RunContext {
-  readonly shell: ProcessShell;
-  readonly clock: Clock;
-  readonly random: Random;
-}
 
 interface LeaveValues {
   readonly leaveOnTerminate: boolean;

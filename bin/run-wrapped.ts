@@ -18,7 +18,8 @@ import { UsageError } from '../common/runtime/role.ts';
 import { versionText } from '../common/version-text.ts';
 import { hasGuardPlan } from '../network/intentions/guard/guard-files.ts';
 import { runHelp } from './help.ts';
-import { loggerFor, type RunContext } from './run-role.ts';
+import type { RunContext } from './process-shell.ts';
+import { loggerFor } from './run-role.ts';
 
 /** The units make this empty file, so it tells of a host whose token was deleted after its use. */
 const joinedMark = '/etc/rollcall/joined';

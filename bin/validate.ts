@@ -17,9 +17,9 @@ import { attempt } from '../common/runtime/attempt.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { parseRoutesFile } from '../proxy/routes/parse-routes.ts';
 import { validateSummary } from './help.ts';
+import type { RunContext } from './process-shell.ts';
 import { complain } from './process-shell.ts';
 import { roleNames } from './roles.ts';
-import type { RunContext } from './run-role.ts';
 import { settingsFindings } from './validate-settings.ts';
 
 const section = 'Flags';

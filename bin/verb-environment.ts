@@ -2,11 +2,6 @@
 // signals.
 
 import { uptime } from 'node:os';
-import { fetchKeys } from '../access/login/fetch-keys.ts';
-import { openProvider } from '../access/sign-on/provider.ts';
-import { exchange } from '../access/trust/join-exchange.ts';
-import { remoteAccess } from '../access/trust/remote-access.ts';
-import { openLocalAgent } from '../cli/local-agent.ts';
 import type { SessionEnvironment } from '../cli/session.ts';
 import { findMachineSettings } from '../cli/settings/own-machine.ts';
 import { lookupSrv } from '../common/client/endpoints/srv-lookup.ts';
@@ -17,11 +12,9 @@ import { fetchText } from '../common/http/send-request.ts';
 import { onProcessSignals } from '../common/job/job-signals.ts';
 import { startWatchedJob } from '../common/job/watched-job.ts';
 import { silentLogger } from '../common/log.ts';
-import { realSenses } from '../network/bystanders/real-senses.ts';
-import { tcpReach, testPort } from '../registry/keeper/tcp-reach.ts';
 import { withOwnLibraries } from './library-path.ts';
+import type { RunContext } from './process-shell.ts';
 import { outliveReader, writeOutput } from './process-shell.ts';
-import type { RunContext } from './run-role.ts';
 
 /** Returns to the start of the line and erases it. */
 const eraseLine = '\r\x1b[K';
@@ -51,17 +44,12 @@ export function verbEnvironment(context: RunContext, otherCommands: readonly str
     uptimeMs: () => uptime() * 1000,
     lookupSrv,
     lookUpHost,
-    senses: realSenses,
     openClient: networkClient,
-    remoteAccess,
-    reach: tcpReach,
-    testPort,
-    fetchKeys,
-    openProvider,
-    exchange,
+    reach: async (...port) => (await import('../registry/keeper/tcp-reach.ts')).tcpReach(...port),
+    testPort: async (...port) => (await import('../registry/keeper/tcp-reach.ts')).testPort(...port),
     readFile: readUserText,
     findMachine: findMachineSettings,
-    openAgent: (named) => openLocalAgent(context.shell.env, named),
+    openAgent: async (named) => (await import('../cli/local-agent.ts')).openLocalAgent(context.shell.env, named),
     fetchText: async (url, timeoutMs) => {
       const { status, text } = await fetchText({ url: new URL(url), timeoutMs, bytesMax: 64 * 1024 * 1024 });
       if (status !== 200) throw new Error(`HTTP status ${status}`);

@@ -15,7 +15,7 @@ import { hasBridge, readSetup } from '../network/virtual/network-tools.ts';
 import { table } from '../network/virtual/ruleset.ts';
 import { TableRepair } from '../network/virtual/table-repair.ts';
 import { restoreTranslations } from '../network/virtual/translations.ts';
-import type { RunContext } from './run-role.ts';
+import type { RunContext } from './process-shell.ts';
 import { supervise } from './supervise.ts';
 
 const help = `rollcall virtual maintain - restores the rules for virtual addresses after a reload of the firewall; needs root

@@ -7,8 +7,7 @@ import { propertyName } from '../common/config/option.ts';
 import { RangeRequest } from '../common/wire/api/generated/messages.ts';
 import { foreignOptions } from '../registry/catalog/foreign-options.ts';
 import { formatRecord } from '../registry/records/format-guard.ts';
-import { ExitError, RemoteError } from './exit-error.ts';
-import { NoAgent } from './local-agent.ts';
+import { ExitError, NoAgent, RemoteError } from './exit-error.ts';
 import { createSession, type Session, type SessionEnvironment } from './session.ts';
 import type { HostSettings } from './settings/host-settings.ts';
 import { hasJoined, isFileClosed } from './settings/settings-hint.ts';
@@ -70,7 +69,7 @@ async function lacksCluster({ host, session }: Reading): Promise<boolean> {
 
 /** Rejects if the agent refuses the token. */
 async function sessionWithAgent({ environment, given, isAboutKeys, session }: Reading): Promise<Session | NoAgent> {
-  const agent = environment.openAgent!();
+  const agent = await environment.openAgent!();
   const facts = await agent.facts(session.call()).catch((error: unknown) => {
     if (error instanceof NoAgent) return error;
     throw error;

@@ -1,7 +1,6 @@
 // Other spellings of commands, so that `list`, `show` and `remove` work wherever they make sense.
 // Each is a spelling that had no meaning before.
 
-import { splitList } from './service/split-list.ts';
 import type { Invocation, Verb } from './verb.ts';
 
 /** Each alias stays in the group of its verb. */
@@ -31,14 +30,14 @@ export const aliases: ReadonlyMap<string, string> = new Map([
 export type Arguments = Omit<Invocation, 'advice' | 'session'>;
 
 /** For the verbs whose first argument can be an action. */
-export function withActionAlias(verb: Verb, typed: Arguments): [Verb, Arguments] {
+export async function withActionAlias(verb: Verb, typed: Arguments): Promise<[Verb, Arguments]> {
   const [action, ...args] = typed.args;
   if (action === 'list' && (verb.name === 'service rules' || verb.name === 'service policy')) {
     return [verb, { ...typed, args: ['show', ...args] }];
   }
   if (action === 'list' && verb.name === 'acl tokens') return [verb, { ...typed, args }];
   if (verb.name !== 'service split' || typed.given.has('remove') || typed.given.has('watch')) return [verb, typed];
-  if (action === 'list' && args.length === 0) return [splitList(verb), typed];
+  if (action === 'list' && args.length === 0) return [(await import('./service/split-list.ts')).splitList(verb), typed];
   // With a share, or alone, the first word is the name of a service.
   if (args.length !== 1 || args[0]!.includes('=')) return [verb, typed];
   if (action === 'show') return [verb, { ...typed, args }];

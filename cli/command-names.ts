@@ -14,15 +14,11 @@ export function isEtcdctls(name: string): boolean {
 }
 
 /** The verbs that begin with these words; as in etcdctl, the last word of its commands may be abbreviated. */
-export function matching<Named extends { readonly name: string }>(
-  table: readonly Named[],
-  words: readonly string[],
-): readonly Named[] {
+export function matching(names: readonly string[], words: readonly string[]): readonly string[] {
   const typed = words.join(' ');
   const wanted = aliases.get(typed) ?? typed;
-  const exact = table.filter(({ name }) => beginsWith(name, wanted));
-  if (exact.length > 0) return exact;
-  return table.filter(({ name }) => name.startsWith(wanted) && isEtcdctls(name));
+  const exact = names.filter((name) => beginsWith(name, wanted));
+  return exact.length > 0 ? exact : names.filter((name) => name.startsWith(wanted) && isEtcdctls(name));
 }
 
 /** Compares whole words. */

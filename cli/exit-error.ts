@@ -63,3 +63,10 @@ export async function orExit<T>(call: Promise<T> | T, exitCode: number = exitCod
 export function ifAllowed<T>(work: Promise<T>): Promise<T | undefined> {
   return work.catch((error: Error) => (isDenied(error.cause) ? undefined : Promise.reject(error)));
 }
+
+/** Nothing at the address can read the registry for commands. */
+export class NoAgent extends ExitError {
+  constructor(message: string, options?: ErrorOptions) {
+    super(exitCodes.error, message, options);
+  }
+}

@@ -10,9 +10,9 @@ import {
   readPaths,
   statusHeader,
 } from '../access/acl/command-reads.ts';
-import { refusingService } from '../access/acl/visible-registry.ts';
 import type { ClusterClient } from '../common/client/cluster-client.ts';
 import type { EndpointAddress } from '../common/client/endpoints/endpoint-address.ts';
+import { refusingService } from '../common/client/refusing-service.ts';
 import { readTokenFile } from '../common/consul/consul-options.ts';
 import { ownAgentAt } from '../common/consul/own-agent.ts';
 import { secretPath } from '../common/files/secret-path.ts';
@@ -25,7 +25,7 @@ import type { Call } from '../common/wire/api/call.ts';
 import { type RangeRequest, RangeRequestSortOrder, type RangeResponse } from '../common/wire/api/generated/messages.ts';
 import { ApiError, type Status } from '../common/wire/api/status.ts';
 import { type ListedAddress, listedAddressSchema } from '../network/virtual/listed-addresses.ts';
-import { ExitError, exitCodes } from './exit-error.ts';
+import { ExitError, exitCodes, NoAgent } from './exit-error.ts';
 
 const answerBytesMax = 64 * 1024 * 1024;
 const reasonCharsMax = 300;
@@ -34,13 +34,6 @@ const filteredHeader = 'x-consul-results-filtered-by-acls';
 /** The routes of the dashboard refuse in JSON. */
 const pageRefusal = v.object({ message: v.string() });
 const tlsVariables = { cacert: 'CONSUL_CACERT', cert: 'CONSUL_CLIENT_CERT', key: 'CONSUL_CLIENT_KEY' };
-
-/** Nothing at the address can read the registry for commands. */
-export class NoAgent extends ExitError {
-  constructor(message: string, options?: ErrorOptions) {
-    super(exitCodes.error, message, options);
-  }
-}
 
 /** Its methods reject with NoAgent, with an ExitError if the agent refuses the token, or with the error of the cluster. */
 export interface LocalAgent {

@@ -10,10 +10,9 @@ import { loadOptions } from '../common/config/load-options.ts';
 import type { OptionTable } from '../common/config/option.ts';
 import { givenValues, withoutLines, withoutValues } from '../common/config/rejected-values.ts';
 import { printableLine, printableText } from '../common/printable-text.ts';
+import { attempt } from '../common/runtime/attempt.ts';
 import { StartError, UsageError } from '../common/runtime/role.ts';
-import { readAnyWay } from './agent-reads.ts';
 import { type Arguments, withActionAlias } from './aliases.ts';
-import { unknownCommand } from './command-hints.ts';
 import { isEtcdctls, matching } from './command-names.ts';
 import { ExitError, exitCodes, failureCode } from './exit-error.ts';
 import { withProfile } from './profile.ts';
@@ -27,24 +26,8 @@ import { machineAdvice, withOutageHint, withSettingsHint } from './settings/sett
 import { promptingOnStderr, withJsonOutput } from './terminal/json-output.ts';
 import type { Output } from './terminal/output.ts';
 import type { Verb } from './verb.ts';
-import { groupHelp, verbHelp } from './verb-help.ts';
-import { groupNames, groupSummaries, readingVerbs, registryVerbs, verbs } from './verbs.ts';
+import { loadVerb, loadVerbs, verbNames } from './verbs.ts';
 
-export interface VerbSummary {
-  readonly name: string;
-  readonly summary: string;
-}
-
-/** One row for each verb without a group, and one for each group. */
-export const verbSummaries: readonly VerbSummary[] = [
-  ...groupNames().map((name) => ({ name, summary: groupSummaries[name]! })),
-  ...verbs.filter(({ name }) => !name.includes(' ')),
-];
-
-/**
- * Whether the word is the beginning of a verb. Unique abbreviations are accepted, as with etcdctl
- * (`compact`).
- */
 /** These may run without end, so they end with their reader. `apply | head` must not stop halfway. */
 const streamingVerbs = [
   'cluster-health',
@@ -59,8 +42,9 @@ const streamingVerbs = [
   'watch',
 ];
 
+/** Whether the word begins a verb. Unique abbreviations are accepted, as with etcdctl (`compact`). */
 export function isVerb(word: string): boolean {
-  return matching(verbs, [word]).length > 0;
+  return matching(verbNames, [word]).length > 0;
 }
 
 export function runVerb(argv: readonly string[], surroundings: SessionEnvironment): Promise<number> {
@@ -117,14 +101,11 @@ async function dispatch(argv: readonly string[], environment: SessionEnvironment
   const words = afterGlobalFlags(argv);
   const globalFlags = argv.slice(0, argv.length - words.length);
   const [word = '', ...remaining] = words;
-  const verb = matching(verbs, [word])[0];
-  const command = verb?.name.split(' ')[0];
-  if (word === '' || verb === undefined || command === undefined || !isUnique(word)) throw unknownVerb(word, remaining);
+  const [command, ...others] = new Set(matching(verbNames, [word]).map((name) => name.split(' ')[0]!));
+  if (word === '' || command === undefined || others.length > 0) throw await unknownVerb(word, remaining);
   const rest = [...globalFlags, ...remaining];
-  if (verb.name === 'debug') return runAnyway(verb, rest, environment);
-  return verb.name === command
-    ? run(verb, rest, environment)
-    : dispatchGroup({ group: command, typed: word }, rest, environment);
+  if (!verbNames.includes(command)) return dispatchGroup({ group: command, typed: word }, rest, environment);
+  return (command === 'debug' ? runAnyway : run)(await loadVerb(command), rest, environment);
 }
 
 function afterGlobalFlags(argv: readonly string[]): readonly string[] {
@@ -136,11 +117,6 @@ function afterGlobalFlags(argv: readonly string[]): readonly string[] {
   }
 }
 
-/** Whether the word identifies one verb, or one group of verbs. */
-function isUnique(word: string): boolean {
-  return new Set(matching(verbs, [word]).map(({ name }) => name.split(' ')[0])).size === 1;
-}
-
 /**
  * The group's flags and the global ones may come before its verb: `endpoint --cluster -w table
  * status`.
@@ -150,18 +126,19 @@ async function dispatchGroup(
   argv: readonly string[],
   environment: SessionEnvironment,
 ): Promise<number> {
-  const ofGroup = verbs.filter(({ name }) => name.startsWith(`${group} `));
-  const flags: OptionTable = Object.assign({}, ...ofGroup.map(({ options }) => options), globalOptions);
-  const { positionals, wantsHelp } = parseFlags(flags, argv, 'before-rest');
+  const parse = (verbs: readonly Verb[]) =>
+    parseFlags(Object.assign({}, ...verbs.map(({ options }) => options), globalOptions), argv, 'before-rest');
+  // Only a flag that is not global needs the whole group.
+  const { positionals, wantsHelp } = attempt(() => parse([])) ?? parse(await loadVerbs(group));
   const [word, ...remaining] = positionals;
   if (word === undefined) {
-    environment.out.write(groupHelp(group));
+    environment.out.write(await (await import('./verb-help.ts')).groupHelp(group));
     return 0;
   }
-  const [verb, ...others] = matching(verbs, [group, word]);
-  if (verb === undefined || others.length > 0) throw unknownVerb(`${typed} ${word}`, remaining);
+  const [name, ...others] = matching(verbNames, [group, word]);
+  if (name === undefined || others.length > 0) throw await unknownVerb(`${typed} ${word}`, remaining);
   const leading = wantsHelp ? ['--help'] : argv.slice(0, argv.length - positionals.length);
-  return run(verb, [...leading, ...remaining], environment);
+  return run(await loadVerb(name), [...leading, ...remaining], environment);
 }
 
 /** If the settings end the verb before it begins, it runs without them, and so without a cluster. */
@@ -186,11 +163,11 @@ async function run(named: Verb, argv: readonly string[], environment: SessionEnv
     foreign: () => true,
   });
   if (loaded.wantsHelp) {
-    environment.out.write(verbHelp(named));
+    environment.out.write((await import('./verb-help.ts')).verbHelp(named));
     return 0;
   }
   const { positionals: args, afterDashes, origins, trailingFlag, values } = loaded;
-  const [verb, invocation] = withActionAlias(named, { args, afterDashes, trailingFlag, values, given: origins });
+  const [verb, invocation] = await withActionAlias(named, { args, afterDashes, trailingFlag, values, given: origins });
   if (!streamingVerbs.includes(verb.name)) environment.out.outliveReader?.();
   const format = origins.get('write-out');
   const isJson = values.writeOut === 'json' && !(format?.kind === 'environment' && format.name === 'ETCDCTL_WRITE_OUT');
@@ -234,18 +211,20 @@ async function runInSession(
     endpoints,
     credentials,
     problem: host.problem,
-    usesRegistry: verb.usesRegistry ?? registryVerbs.includes(verb),
+    usesRegistry: verb.usesRegistry === true,
   });
   const given = origins.get('endpoints') ?? origins.get('discovery-srv');
   const settings = { host, endpoints: given, isAnonymous: credentials === undefined };
   const runIn = async (session: Session): Promise<number> =>
     verb.run({ ...invocation, session, advice: machineAdvice(settings) });
   const explained = (error: unknown): unknown => withSettingsHint(error, settings);
-  const onlyReads = readingVerbs.includes(verb) || verb.onlyReads?.(invocation) === true;
+  const onlyReads = verb.onlyReads?.(invocation) === true;
   const isAboutKeys = verb.name.startsWith('kv ');
   try {
-    if (onlyReads || isAboutKeys)
+    if (onlyReads || isAboutKeys) {
+      const { readAnyWay } = await import('./agent-reads.ts');
       return await readAnyWay({ environment, explained, given: origins, host, isAboutKeys, run: runIn, session });
+    }
     return await runIn(session).catch((error: unknown) => Promise.reject(explained(error)));
   } catch (error) {
     throw isEtcdctls(verb.name)
@@ -256,7 +235,6 @@ async function runInSession(
   }
 }
 
-function unknownVerb(words: string, rest: readonly string[]): UsageError {
-  const names = verbs.map(({ name }) => name);
-  return unknownCommand(words, rest, names);
+async function unknownVerb(words: string, rest: readonly string[]): Promise<UsageError> {
+  return (await import('./command-hints.ts')).unknownCommand(words, rest, verbNames);
 }

@@ -5,10 +5,10 @@ import { aliases } from './aliases.ts';
 import { withExamples } from './examples.ts';
 import { globalOptions } from './settings/global-options.ts';
 import type { Verb } from './verb.ts';
-import { groupSummaries, verbs } from './verbs.ts';
+import { groupSummaries, loadVerbs } from './verbs.ts';
 
-export function groupHelp(group: string): string {
-  const members = verbs.filter(({ name }) => name.startsWith(`${group} `));
+export async function groupHelp(group: string): Promise<string> {
+  const members = await loadVerbs(group);
   return [
     `rollcall ${group} - ${groupSummaries[group]}`,
     '',

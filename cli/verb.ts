@@ -31,11 +31,11 @@ export interface Verb {
   readonly words?: readonly string[];
   /** Prefixes of variables that take precedence over those of all verbs. */
   readonly prefixes?: readonly string[];
-  /** It knows what the keys of the registry mean. Default: whether it is one of `registryVerbs`. */
+  /** It knows what the keys of the registry mean. Default: what verbs.ts says. */
   readonly usesRegistry?: boolean;
   /** It is about this machine alone, so it looks for no cluster and asks for no password. */
   readonly isOffline?: boolean;
-  /** Whether it counts as one of `readingVerbs` with these arguments. */
+  /** Whether it only reads the registry with these arguments. Default: what verbs.ts says. */
   readonly onlyReads?: (invocation: Pick<Invocation, 'args' | 'given'>) => boolean;
   /** Resolves with the exit code; throws ExitError. */
   run(invocation: Invocation): Promise<number>;
@@ -43,7 +43,7 @@ export interface Verb {
 
 /** Connects the types of a verb's flags and its function. Variables do not set these flags. */
 export function defineVerb<const T extends OptionTable>(
-  verb: Pick<Verb, 'details' | 'name' | 'onlyReads' | 'summary' | 'usage' | 'words'> & {
+  verb: Pick<Verb, 'details' | 'isOffline' | 'name' | 'onlyReads' | 'summary' | 'usage' | 'words'> & {
     readonly options: T;
     readonly run: (invocation: Invocation<T>) => Promise<number>;
   },

@@ -1,263 +1,197 @@
-// The table of client verbs: dispatch and help are loops over it.
+// The table of client verbs: dispatch and help are loops over it. A command loads only the verb that it runs.
 
-import { accessGrant } from './access/grant.ts';
-import { accessList } from './access/list.ts';
-import { loginVerbs } from './access/login.ts';
-import { accessRevoke } from './access/revoke.ts';
-import { signOnVerbs } from './access/sign-on.ts';
-import { aclBootstrap } from './acl/bootstrap.ts';
-import { aclCreateToken } from './acl/create-token.ts';
-import { aclExplain } from './acl/explain.ts';
-import { aclImport } from './acl/import.ts';
-import { aclDisable, aclEnable } from './acl/mode.ts';
-import { aclStatus } from './acl/status.ts';
-import { aclTokens } from './acl/tokens.ts';
-import { apply } from './apply/apply.ts';
-import { exportSettings } from './apply/export.ts';
-import { corednsAdd, corednsRemove } from './coredns/coredns.ts';
-import { debug } from './debug/debug.ts';
-import { doctor } from './doctor/doctor.ts';
-import { nodeDrain, serviceDrain } from './drain/drain.ts';
-import { explain } from './explain/explain.ts';
-import { intentionAllow, intentionMode, intentionRemove, intentionRevoke } from './intentions/changes.ts';
-import { intentionList } from './intentions/list.ts';
-import { intentionShow } from './intentions/show.ts';
-import { intentionVerify } from './intentions/verify.ts';
-import { authPasswords } from './join/auth-passwords.ts';
-import { certRotate } from './join/cert-rotate.ts';
-import { joinTokenCreate, joinTokenHosts, joinTokenList, joinTokenRevoke } from './join/join-token.ts';
-import { nodeReset } from './join/node-reset.ts';
-import { joinTokenPrepare } from './join/prepare-tokens.ts';
-import { kvDelete, kvImport, kvPut } from './kv/changes.ts';
-import { kvHistory, kvRollback } from './kv/history.ts';
-import { kvExport, kvGet, kvList } from './kv/reads.ts';
-import { nodeForget, nodeRemove } from './node/node-forget.ts';
-import { nodeList, nodeShow } from './node/node-list.ts';
-import { resolverSetup } from './resolver/setup.ts';
-import { serviceAlias } from './rules/alias.ts';
-import { serviceRules } from './rules/rules.ts';
-import { serviceSplit } from './rules/split.ts';
-import { serviceCallers } from './service/callers.ts';
-import { serviceDeregister } from './service/deregister.ts';
-import { serviceHistory } from './service/history.ts';
-import { serviceList } from './service/list.ts';
-import { serviceRegister } from './service/register.ts';
-import { serviceRelease } from './service/release.ts';
-import { serviceResolve } from './service/resolve.ts';
-import { serviceRetire } from './service/retire.ts';
-import { serviceShow } from './service/show.ts';
-import { serviceTraffic } from './service/traffic.ts';
-import { serviceWait } from './service/wait.ts';
-import { serviceWatch } from './service/watch.ts';
-import { datacenterAdd, datacenterList, datacenterRemove, datacenterRename } from './sites/datacenter.ts';
-import { servicePolicy } from './sites/policy.ts';
-import { status } from './status/status.ts';
 import type { Verb } from './verb.ts';
-import { alarmDisarm, alarmList } from './verbs/alarm.ts';
-import { authDisable, authEnable, authStatus } from './verbs/auth.ts';
-import { authSetup } from './verbs/auth-setup.ts';
-import { certCreate, certRenew } from './verbs/cert.ts';
-import { checkDatascale } from './verbs/check-datascale.ts';
-import { checkPerf } from './verbs/check-perf.ts';
-import { clusterHealth } from './verbs/cluster-health.ts';
-import { compaction } from './verbs/compaction.ts';
-import { completionOf } from './verbs/completion.ts';
-import { dashboardLink, dashboardRevoke, dashboardSessions } from './verbs/dashboard.ts';
-import { defrag } from './verbs/defrag.ts';
-import { del } from './verbs/del.ts';
-import { downgradeCancel, downgradeEnable, downgradeValidate } from './verbs/downgrade.ts';
-import { earlierValuesKeep, earlierValuesPurge } from './verbs/earlier-values.ts';
-import { elect } from './verbs/elect.ts';
-import { endpointHashKv, endpointHealth, endpointStatus } from './verbs/endpoint.ts';
-import { get } from './verbs/get.ts';
-import { leaseGrant, leaseList, leaseRevoke, leaseTimeToLive } from './verbs/lease.ts';
-import { leaseKeepAlive } from './verbs/lease-keep-alive.ts';
-import { lock } from './verbs/lock.ts';
-import { makeMirror } from './verbs/make-mirror.ts';
-import { memberAdd, memberList, memberPromote, memberRemove, memberUpdate } from './verbs/member.ts';
-import { migrate } from './verbs/migrate.ts';
-import { moveLeader } from './verbs/move-leader.ts';
-import { profileVerbs } from './verbs/profile.ts';
-import { put } from './verbs/put.ts';
-import { roleAdd, roleDelete, roleGet, roleGrantPermission, roleList, roleRevokePermission } from './verbs/role.ts';
-import { snapshotRestore } from './verbs/snapshot-restore.ts';
-import { snapshotSave } from './verbs/snapshot-save.ts';
-import { snapshotStatus } from './verbs/snapshot-status.ts';
-import { tokenCreate } from './verbs/token.ts';
-import { txn } from './verbs/txn.ts';
-import { userAdd, userDelete, userGet, userGrantRole, userList, userPasswd, userRevokeRole } from './verbs/user.ts';
-import { version } from './verbs/version.ts';
-import { watch } from './verbs/watch.ts';
-import { xdsBootstrap } from './verbs/xds.ts';
-import { virtualList } from './virtual/list.ts';
-import { virtualSetup } from './virtual/setup.ts';
+
+type Loaders = Readonly<Record<string, () => Promise<Verb>>>;
 
 /** The verbs that know what the keys of the registry mean. */
-export const registryVerbs: readonly Verb[] = [
-  serviceList,
-  serviceShow,
-  serviceResolve,
-  serviceWait,
-  serviceRegister,
-  serviceDeregister,
-  serviceRelease,
-  serviceRetire,
-  serviceDrain,
-  nodeDrain,
-  nodeForget,
-  nodeRemove,
-  nodeReset,
-  nodeList,
-  nodeShow,
-  serviceCallers,
-  serviceTraffic,
-  serviceHistory,
-  serviceWatch,
-  serviceAlias,
-  servicePolicy,
-  serviceRules,
-  serviceSplit,
-  intentionAllow,
-  intentionRevoke,
-  intentionMode,
-  intentionShow,
-  intentionList,
-  intentionVerify,
-  intentionRemove,
-  datacenterAdd,
-  datacenterList,
-  datacenterRemove,
-  datacenterRename,
-  kvGet,
-  kvPut,
-  kvList,
-  kvDelete,
-  kvExport,
-  kvImport,
-  kvHistory,
-  kvRollback,
-  earlierValuesKeep,
-  earlierValuesPurge,
-  aclImport,
-  aclBootstrap,
-  aclCreateToken,
-  aclEnable,
-  aclDisable,
-  aclStatus,
-  aclTokens,
-  aclExplain,
-  explain,
-  doctor,
-  apply,
-  exportSettings,
-  status,
-  debug,
-];
+const registryVerbs: Loaders = {
+  'service list': async () => (await import('./service/list.ts')).serviceList,
+  'service show': async () => (await import('./service/show.ts')).serviceShow,
+  'service resolve': async () => (await import('./service/resolve.ts')).serviceResolve,
+  'service wait': async () => (await import('./service/wait.ts')).serviceWait,
+  'service register': async () => (await import('./service/register.ts')).serviceRegister,
+  'service deregister': async () => (await import('./service/deregister.ts')).serviceDeregister,
+  'service release': async () => (await import('./service/release.ts')).serviceRelease,
+  'service retire': async () => (await import('./service/retire.ts')).serviceRetire,
+  'service drain': async () => (await import('./drain/drain.ts')).serviceDrain,
+  'node drain': async () => (await import('./drain/drain.ts')).nodeDrain,
+  'node forget': async () => (await import('./node/node-forget.ts')).nodeForget,
+  'node remove': async () => (await import('./node/node-forget.ts')).nodeRemove,
+  'node reset': async () => (await import('./join/node-reset.ts')).nodeReset,
+  'node list': async () => (await import('./node/node-list.ts')).nodeList,
+  'node show': async () => (await import('./node/node-list.ts')).nodeShow,
+  'service callers': async () => (await import('./service/callers.ts')).serviceCallers,
+  'service traffic': async () => (await import('./service/traffic.ts')).serviceTraffic,
+  'service history': async () => (await import('./service/history.ts')).serviceHistory,
+  'service watch': async () => (await import('./service/watch.ts')).serviceWatch,
+  'service alias': async () => (await import('./rules/alias.ts')).serviceAlias,
+  'service policy': async () => (await import('./sites/policy.ts')).servicePolicy,
+  'service rules': async () => (await import('./rules/rules.ts')).serviceRules,
+  'service split': async () => (await import('./rules/split.ts')).serviceSplit,
+  'intention allow': async () => (await import('./intentions/changes.ts')).intentionAllow,
+  'intention revoke': async () => (await import('./intentions/changes.ts')).intentionRevoke,
+  'intention mode': async () => (await import('./intentions/changes.ts')).intentionMode,
+  'intention show': async () => (await import('./intentions/show.ts')).intentionShow,
+  'intention list': async () => (await import('./intentions/list.ts')).intentionList,
+  'intention verify': async () => (await import('./intentions/verify.ts')).intentionVerify,
+  'intention remove': async () => (await import('./intentions/changes.ts')).intentionRemove,
+  'datacenter add': async () => (await import('./sites/datacenter.ts')).datacenterAdd,
+  'datacenter list': async () => (await import('./sites/datacenter.ts')).datacenterList,
+  'datacenter remove': async () => (await import('./sites/datacenter.ts')).datacenterRemove,
+  'datacenter rename': async () => (await import('./sites/datacenter.ts')).datacenterRename,
+  'kv get': async () => (await import('./kv/reads.ts')).kvGet,
+  'kv put': async () => (await import('./kv/changes.ts')).kvPut,
+  'kv list': async () => (await import('./kv/reads.ts')).kvList,
+  'kv delete': async () => (await import('./kv/changes.ts')).kvDelete,
+  'kv export': async () => (await import('./kv/reads.ts')).kvExport,
+  'kv import': async () => (await import('./kv/changes.ts')).kvImport,
+  'kv history': async () => (await import('./kv/history.ts')).kvHistory,
+  'kv rollback': async () => (await import('./kv/history.ts')).kvRollback,
+  'earlier-values keep': async () => (await import('./verbs/earlier-values.ts')).earlierValuesKeep,
+  'earlier-values purge': async () => (await import('./verbs/earlier-values.ts')).earlierValuesPurge,
+  'acl import': async () => (await import('./acl/import.ts')).aclImport,
+  'acl bootstrap': async () => (await import('./acl/bootstrap.ts')).aclBootstrap,
+  'acl create-token': async () => (await import('./acl/create-token.ts')).aclCreateToken,
+  'acl enable': async () => (await import('./acl/mode.ts')).aclEnable,
+  'acl disable': async () => (await import('./acl/mode.ts')).aclDisable,
+  'acl status': async () => (await import('./acl/status.ts')).aclStatus,
+  'acl tokens': async () => (await import('./acl/tokens.ts')).aclTokens,
+  'acl explain': async () => (await import('./acl/explain.ts')).aclExplain,
+  explain: async () => (await import('./explain/explain.ts')).explain,
+  doctor: async () => (await import('./doctor/doctor.ts')).doctor,
+  apply: async () => (await import('./apply/apply.ts')).apply,
+  export: async () => (await import('./apply/export.ts')).exportSettings,
+  status: async () => (await import('./status/status.ts')).status,
+  debug: async () => (await import('./debug/debug.ts')).debug,
+};
+
+const otherVerbs: Loaders = {
+  get: async () => (await import('./verbs/get.ts')).get,
+  put: async () => (await import('./verbs/put.ts')).put,
+  del: async () => (await import('./verbs/del.ts')).del,
+  txn: async () => (await import('./verbs/txn.ts')).txn,
+  watch: async () => (await import('./verbs/watch.ts')).watch,
+  compaction: async () => (await import('./verbs/compaction.ts')).compaction,
+  'lease grant': async () => (await import('./verbs/lease.ts')).leaseGrant,
+  'lease revoke': async () => (await import('./verbs/lease.ts')).leaseRevoke,
+  'lease timetolive': async () => (await import('./verbs/lease.ts')).leaseTimeToLive,
+  'lease list': async () => (await import('./verbs/lease.ts')).leaseList,
+  'lease keep-alive': async () => (await import('./verbs/lease-keep-alive.ts')).leaseKeepAlive,
+  lock: async () => (await import('./verbs/lock.ts')).lock,
+  elect: async () => (await import('./verbs/elect.ts')).elect,
+  'endpoint health': async () => (await import('./verbs/endpoint.ts')).endpointHealth,
+  'endpoint status': async () => (await import('./verbs/endpoint.ts')).endpointStatus,
+  'endpoint hashkv': async () => (await import('./verbs/endpoint.ts')).endpointHashKv,
+  'member list': async () => (await import('./verbs/member.ts')).memberList,
+  'member add': async () => (await import('./verbs/member.ts')).memberAdd,
+  'member remove': async () => (await import('./verbs/member.ts')).memberRemove,
+  'member update': async () => (await import('./verbs/member.ts')).memberUpdate,
+  'member promote': async () => (await import('./verbs/member.ts')).memberPromote,
+  'alarm list': async () => (await import('./verbs/alarm.ts')).alarmList,
+  'alarm disarm': async () => (await import('./verbs/alarm.ts')).alarmDisarm,
+  defrag: async () => (await import('./verbs/defrag.ts')).defrag,
+  'move-leader': async () => (await import('./verbs/move-leader.ts')).moveLeader,
+  'downgrade validate': async () => (await import('./verbs/downgrade.ts')).downgradeValidate,
+  'downgrade enable': async () => (await import('./verbs/downgrade.ts')).downgradeEnable,
+  'downgrade cancel': async () => (await import('./verbs/downgrade.ts')).downgradeCancel,
+  'snapshot save': async () => (await import('./verbs/snapshot-save.ts')).snapshotSave,
+  'snapshot status': async () => (await import('./verbs/snapshot-status.ts')).snapshotStatus,
+  'snapshot restore': async () => (await import('./verbs/snapshot-restore.ts')).snapshotRestore,
+  'auth enable': async () => (await import('./verbs/auth.ts')).authEnable,
+  'auth disable': async () => (await import('./verbs/auth.ts')).authDisable,
+  'auth status': async () => (await import('./verbs/auth.ts')).authStatus,
+  'auth setup': async () => (await import('./verbs/auth-setup.ts')).authSetup,
+  'auth passwords': async () => (await import('./join/auth-passwords.ts')).authPasswords,
+  'user add': async () => (await import('./verbs/user.ts')).userAdd,
+  'user delete': async () => (await import('./verbs/user.ts')).userDelete,
+  'user get': async () => (await import('./verbs/user.ts')).userGet,
+  'user list': async () => (await import('./verbs/user.ts')).userList,
+  'user passwd': async () => (await import('./verbs/user.ts')).userPasswd,
+  'user grant-role': async () => (await import('./verbs/user.ts')).userGrantRole,
+  'user revoke-role': async () => (await import('./verbs/user.ts')).userRevokeRole,
+  'role add': async () => (await import('./verbs/role.ts')).roleAdd,
+  'role delete': async () => (await import('./verbs/role.ts')).roleDelete,
+  'role get': async () => (await import('./verbs/role.ts')).roleGet,
+  'role list': async () => (await import('./verbs/role.ts')).roleList,
+  'role grant-permission': async () => (await import('./verbs/role.ts')).roleGrantPermission,
+  'role revoke-permission': async () => (await import('./verbs/role.ts')).roleRevokePermission,
+  'cert create': async () => (await import('./verbs/cert.ts')).certCreate,
+  'cert renew': async () => (await import('./verbs/cert.ts')).certRenew,
+  'cert rotate': async () => (await import('./join/cert-rotate.ts')).certRotate,
+  'join-token create': async () => (await import('./join/join-token.ts')).joinTokenCreate,
+  'join-token list': async () => (await import('./join/join-token.ts')).joinTokenList,
+  'join-token hosts': async () => (await import('./join/join-token.ts')).joinTokenHosts,
+  'join-token revoke': async () => (await import('./join/join-token.ts')).joinTokenRevoke,
+  'join-token prepare': async () => (await import('./join/prepare-tokens.ts')).joinTokenPrepare,
+  'token create': async () => (await import('./verbs/token.ts')).tokenCreate,
+  'access grant': async () => (await import('./access/grant.ts')).accessGrant,
+  'access list': async () => (await import('./access/list.ts')).accessList,
+  'access revoke': async () => (await import('./access/revoke.ts')).accessRevoke,
+  'sign-on set': async () => (await import('./access/sign-on.ts')).signOnSet,
+  'sign-on show': async () => (await import('./access/sign-on.ts')).signOnShow,
+  'sign-on remove': async () => (await import('./access/sign-on.ts')).signOnRemove,
+  login: async () => (await import('./access/login.ts')).login,
+  logout: async () => (await import('./access/login.ts')).logout,
+  'profile save': async () => (await import('./verbs/profile.ts')).profileSave,
+  'profile show': async () => (await import('./verbs/profile.ts')).profileShow,
+  'profile remove': async () => (await import('./verbs/profile.ts')).profileRemove,
+  'dashboard link': async () => (await import('./verbs/dashboard.ts')).dashboardLink,
+  'dashboard sessions': async () => (await import('./verbs/dashboard.ts')).dashboardSessions,
+  'dashboard revoke': async () => (await import('./verbs/dashboard.ts')).dashboardRevoke,
+  'resolver setup': async () => (await import('./resolver/setup.ts')).resolverSetup,
+  'virtual setup': async () => (await import('./virtual/setup.ts')).virtualSetup,
+  'virtual list': async () => (await import('./virtual/list.ts')).virtualList,
+  'xds bootstrap': async () => (await import('./verbs/xds.ts')).xdsBootstrap,
+  'coredns add': async () => (await import('./coredns/coredns.ts')).corednsAdd,
+  'coredns remove': async () => (await import('./coredns/coredns.ts')).corednsRemove,
+  'make-mirror': async () => (await import('./verbs/make-mirror.ts')).makeMirror,
+  'check perf': async () => (await import('./verbs/check-perf.ts')).checkPerf,
+  'check datascale': async () => (await import('./verbs/check-datascale.ts')).checkDatascale,
+  'cluster-health': async () => (await import('./verbs/cluster-health.ts')).clusterHealth,
+  migrate: async () => (await import('./verbs/migrate.ts')).migrate,
+  completion: async () => (await import('./verbs/completion.ts')).completionOf(loadVerbs),
+  version: async () => (await import('./verbs/version.ts')).version,
+};
 
 /** They only read the registry, so every user of a host can run them through its agent. */
-export const readingVerbs: readonly Verb[] = [
-  serviceList,
-  serviceShow,
-  serviceResolve,
-  serviceWait,
-  serviceCallers,
-  serviceHistory,
-  nodeList,
-  nodeShow,
-  intentionShow,
-  intentionList,
-  intentionVerify,
-  explain,
-  status,
+const readingVerbs = [
+  'service list',
+  'service show',
+  'service resolve',
+  'service wait',
+  'service callers',
+  'service history',
+  'node list',
+  'node show',
+  'intention show',
+  'intention list',
+  'intention verify',
+  'explain',
+  'status',
 ];
 
-export const verbs: readonly Verb[] = [
-  ...registryVerbs,
-  get,
-  put,
-  del,
-  txn,
-  watch,
-  compaction,
-  leaseGrant,
-  leaseRevoke,
-  leaseTimeToLive,
-  leaseList,
-  leaseKeepAlive,
-  lock,
-  elect,
-  endpointHealth,
-  endpointStatus,
-  endpointHashKv,
-  memberList,
-  memberAdd,
-  memberRemove,
-  memberUpdate,
-  memberPromote,
-  alarmList,
-  alarmDisarm,
-  defrag,
-  moveLeader,
-  downgradeValidate,
-  downgradeEnable,
-  downgradeCancel,
-  snapshotSave,
-  snapshotStatus,
-  snapshotRestore,
-  authEnable,
-  authDisable,
-  authStatus,
-  authSetup,
-  authPasswords,
-  userAdd,
-  userDelete,
-  userGet,
-  userList,
-  userPasswd,
-  userGrantRole,
-  userRevokeRole,
-  roleAdd,
-  roleDelete,
-  roleGet,
-  roleList,
-  roleGrantPermission,
-  roleRevokePermission,
-  certCreate,
-  certRenew,
-  certRotate,
-  joinTokenCreate,
-  joinTokenList,
-  joinTokenHosts,
-  joinTokenRevoke,
-  joinTokenPrepare,
-  tokenCreate,
-  accessGrant,
-  accessList,
-  accessRevoke,
-  ...signOnVerbs,
-  ...loginVerbs,
-  ...profileVerbs,
-  dashboardLink,
-  dashboardSessions,
-  dashboardRevoke,
-  resolverSetup,
-  virtualSetup,
-  virtualList,
-  xdsBootstrap,
-  corednsAdd,
-  corednsRemove,
-  makeMirror,
-  checkPerf,
-  checkDatascale,
-  clusterHealth,
-  migrate,
-  completionOf(() => verbs),
-  version,
-];
+export const verbNames: readonly string[] = Object.keys({ ...registryVerbs, ...otherVerbs });
 
 /** The first words of verbs that have two, in the order of the table: `service`, `lease`, … */
-export function groupNames(): readonly string[] {
-  return [...new Set(verbs.filter(({ name }) => name.includes(' ')).map(({ name }) => name.split(' ')[0]!))];
+export const groupNames: readonly string[] = [
+  ...new Set(verbNames.filter((name) => name.includes(' ')).map((name) => name.split(' ')[0]!)),
+];
+
+export async function loadVerb(name: string): Promise<Verb> {
+  const verb = await (registryVerbs[name] ?? otherVerbs[name]!)();
+  return { usesRegistry: name in registryVerbs, onlyReads: () => readingVerbs.includes(name), ...verb };
+}
+
+/** Those of one group, or all. */
+export function loadVerbs(group?: string): Promise<Verb[]> {
+  return Promise.all(verbNames.filter((name) => group === undefined || name.startsWith(`${group} `)).map(loadVerb));
+}
+
+/** One row for each group, and one for each verb without a group. */
+export async function verbSummaries(): Promise<readonly Pick<Verb, 'name' | 'summary'>[]> {
+  const single = await Promise.all(verbNames.filter((name) => !name.includes(' ')).map(loadVerb));
+  return [...groupNames.map((name) => ({ name, summary: groupSummaries[name]! })), ...single];
 }
 
 export const groupSummaries: Readonly<Record<string, string>> = {

@@ -7,17 +7,11 @@
 // - A lease does not list its keys.
 
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
-import {
-  type Call,
-  failedStream,
-  type Inbound,
-  type Outbound,
-  withChange,
-  withSend,
-} from '../../common/wire/api/call.ts';
+import { refusingService } from '../../common/client/refusing-service.ts';
+import { type Call, type Inbound, type Outbound, withChange, withSend } from '../../common/wire/api/call.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
-import { methods, type Service } from '../../common/wire/api/generated/service.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { defaultPrefix } from '../../registry/records/declaration.ts';
 import { formatRecord } from '../../registry/records/format-guard.ts';
@@ -55,17 +49,6 @@ export function visibleRegistry(service: Service, sees: Sees, foreignLayouts: re
       return { ...(await service.leaseTimeToLive({ ...request, keys: false }, call)), keys: [] };
     },
   };
-}
-
-/** Every call fails with this error. */
-export function refusingService(refusal: () => Error): Service {
-  const refuseStream = (_call: Call, out: Outbound<unknown>): Inbound<unknown> => failedStream(out, refusal());
-  const refuse = (): Promise<never> => Promise.reject(refusal());
-  const calls = Object.values(methods).map(({ name, responseStream }) => [
-    name,
-    responseStream ? refuseStream : refuse,
-  ]);
-  return Object.fromEntries(calls) as Service;
 }
 
 /** The part of the range that may have visible keys; undefined if there is none. */

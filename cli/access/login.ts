@@ -5,6 +5,7 @@ import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:cryp
 import * as v from 'valibot';
 import { namedRole } from '../../access/etcd-roles/people-roles.ts';
 import { askCluster, type Question } from '../../access/trust/join-client.ts';
+import { exchange } from '../../access/trust/join-exchange.ts';
 import { joinPaths, loginAnswerSchema } from '../../access/trust/join-routes.ts';
 import { parseToken } from '../../access/trust/join-token.ts';
 import { endpointsOf, endpointUrl } from '../../access/trust/machine-files.ts';
@@ -16,10 +17,11 @@ import { timeText } from '../format/wall-time.ts';
 import { type LoginFiles, loginFiles, profileText, readProfile } from '../profile.ts';
 import type { Session } from '../session.ts';
 import { removeFile, reserveSecretFiles } from '../settings/secret-files.ts';
-import { defineVerb, noOptions, type Verb } from '../verb.ts';
+import { defineVerb, noOptions } from '../verb.ts';
 
-const login = defineVerb({
+export const login = defineVerb({
   name: 'login',
+  isOffline: true,
   usage: 'CODE',
   summary: 'gives your commands the rights of your session of the dashboard, for as long as that lasts',
   details:
@@ -66,8 +68,9 @@ const login = defineVerb({
   },
 });
 
-const logout = defineVerb({
+export const logout = defineVerb({
   name: 'logout',
+  isOffline: true,
   usage: '',
   summary: 'ends the login of "rollcall login", and deletes its files',
   options: noOptions,
@@ -84,8 +87,6 @@ const logout = defineVerb({
     return 0;
   },
 });
-
-export const loginVerbs: readonly Verb[] = [login, logout].map((verb) => ({ ...verb, isOffline: true }));
 
 function filesOf({ env }: Session): LoginFiles {
   const files = loginFiles(env);
@@ -107,6 +108,6 @@ function loginEnd(session: Session, files: LoginFiles): () => Promise<unknown> {
   }
 }
 
-function ask<Answer>({ clock, exchange, random }: Session, question: Question<Answer>): Promise<Answer> {
+function ask<Answer>({ clock, random }: Session, question: Question<Answer>): Promise<Answer> {
   return askCluster(question, { clock, exchange, random, log: silentLogger });
 }

@@ -1,5 +1,6 @@
 // `sign-on set`, `sign-on show` and `sign-on remove`: the OpenID Connect provider of the dashboard.
 
+import { openProvider } from '../../access/sign-on/provider.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { pemBlocks } from '../../common/x509/pem-blocks.ts';
 import {
@@ -12,10 +13,10 @@ import { storeOf } from '../cluster-call.ts';
 import { badArgs, failure } from '../exit-error.ts';
 import { printService } from '../service-output.ts';
 import { textOfFile } from '../settings/secret-files.ts';
-import { defineVerb, listFlag, noOptions, textFlag, type Verb } from '../verb.ts';
+import { defineVerb, listFlag, noOptions, textFlag } from '../verb.ts';
 import { asRoot, corePages, endingSessions, pageAt, warnWithoutUsers } from './links.ts';
 
-const set = defineVerb({
+export const signOnSet = defineVerb({
   name: 'sign-on set',
   usage: '--issuer URL --client-id ID --client-secret-file FILE [--url URL]…',
   summary: 'lets people sign in to the dashboard through an OpenID Connect provider',
@@ -57,7 +58,7 @@ const set = defineVerb({
     const parsed = signOnRecord.read(JSON.stringify(settings));
     if ('problem' in parsed) throw badArgs(parsed.problem);
     const uris = ['Register these redirect URIs there:', ...settings.urls];
-    const provider = session.openProvider(settings, session.clock);
+    const provider = openProvider(settings, session.clock);
     const doubt = await provider.check().catch((error: unknown) => {
       for (const line of uris) session.out.complain(line);
       throw failure(`${issuer} cannot be used: ${messageOf(error)}; nothing was changed`);
@@ -77,7 +78,7 @@ const set = defineVerb({
   },
 });
 
-const show = defineVerb({
+export const signOnShow = defineVerb({
   name: 'sign-on show',
   usage: '',
   summary: 'shows the provider without its secret, and the roles of its groups',
@@ -104,7 +105,7 @@ const show = defineVerb({
   },
 });
 
-const remove = defineVerb({
+export const signOnRemove = defineVerb({
   name: 'sign-on remove',
   usage: '',
   summary: 'removes the provider, and ends the sessions that came through it; the groups keep their roles',
@@ -117,8 +118,6 @@ const remove = defineVerb({
     return 0;
   },
 });
-
-export const signOnVerbs: readonly Verb[] = [set, show, remove];
 
 /** Undefined if no file is named. */
 async function textOf(path: string): Promise<string | undefined> {

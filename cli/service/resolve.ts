@@ -41,7 +41,7 @@ export const serviceResolve = defineVerb({
     const name = values.watch ? clientNameOf(text, flags) : await readClientName(session, text, flags);
     if (name.isQuery)
       throw usageError(`"${text}" is a prepared query, which only DNS, the proxy and /v1/query execute`);
-    if (values.watch) return watchResolved(session, { name, command, agent: agentFor(session, given) });
+    if (values.watch) return watchResolved(session, { name, command, agent: await agentFor(session, given) });
     const [service, { datacenter, id, portName, tag }] = [await followAlias(session, name.service), name];
     const resolution = await resolve(session, { service, datacenter, selector: selectorOf(name) });
     if (resolution.kind === 'unavailable') {
@@ -73,7 +73,10 @@ export const serviceResolve = defineVerb({
 });
 
 /** The agent answers for its own cluster and zone, so it is not asked if the user names others. */
-function agentFor({ agent, env, openAgent }: Session, given: Invocation['given']): LocalAgent | undefined {
+async function agentFor(
+  { agent, env, openAgent }: Session,
+  given: Invocation['given'],
+): Promise<LocalAgent | undefined> {
   const isElsewhere = ['endpoints', 'discovery-srv', 'zone'].some((name) => given.has(name));
   return agent ?? (env.CONSUL_HTTP_ADDR || !isElsewhere ? openAgent?.() : undefined);
 }

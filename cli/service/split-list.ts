@@ -9,7 +9,6 @@ import type { Verb } from '../verb.ts';
 export function splitList(serviceSplit: Verb): Verb {
   return {
     ...serviceSplit,
-    usesRegistry: true,
     async run(invocation) {
       const { session } = invocation;
       const { own } = (await readServiceRouting(session)).table.rules;

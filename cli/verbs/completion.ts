@@ -6,7 +6,7 @@ import { badArgs } from '../exit-error.ts';
 import { defineVerb, noOptions, type Verb } from '../verb.ts';
 
 /** `verbs` is called when the script is created, because this verb is one of them. */
-export function completionOf(verbs: () => readonly Verb[]): Verb {
+export function completionOf(verbs: () => Promise<readonly Verb[]>): Verb {
   return defineVerb({
     name: 'completion',
     usage: shells.join('|'),
@@ -18,7 +18,7 @@ export function completionOf(verbs: () => readonly Verb[]): Verb {
       if (shell === undefined) {
         throw badArgs(`completion command needs one shell as its argument: ${shells.join(', ')}`);
       }
-      session.out.write(completionScript(shell, commandTree(verbs(), session.otherCommands)));
+      session.out.write(completionScript(shell, commandTree(await verbs(), session.otherCommands)));
       return 0;
     },
   });

@@ -9,7 +9,6 @@ import {
   RangeRequestSortOrder as SortOrder,
   RangeRequestSortTarget as SortTarget,
 } from '../../common/wire/api/generated/messages.ts';
-import { kvRecords } from '../../registry/records/kv/kv-records.ts';
 import { askCluster } from '../cluster-call.ts';
 import { keyRange } from '../etcd/key-range.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
@@ -115,6 +114,7 @@ export const get = defineVerb({
 
 /** People look for Consul's keys here. The hint is a courtesy, so its failure is none of the command. */
 async function hintAtKv(session: Session, key: Buffer): Promise<void> {
+  const { kvRecords } = await import('../../registry/records/kv/kv-records.ts');
   const request = { key: Buffer.concat([Buffer.from(kvRecords.prefix), key]), countOnly: true, serializable: true };
   const found = await askCluster(session, 'range', request).catch(() => undefined);
   if (found?.count) session.out.complain(`Note: Consul's KV has a key of this name; "rollcall kv get" reads it`);

@@ -87,7 +87,7 @@ async function take({ given, session, values }: Invocation<typeof options>, wish
     const address = attempt(() => parseEndpoint(values.agent));
     if (address === undefined) throw badArgs('--agent: expected HOST:PORT, a URL or unix:///path');
     if (/^[/.]*$/.test(wish.name)) throw badArgs('lock needs a name');
-    return takeConsulLock(session, session.openAgent!(address), wish);
+    return takeConsulLock(session, await session.openAgent!(address), wish);
   }
   try {
     return await takeEtcdLock(session, wish);

@@ -15,10 +15,11 @@ import { usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { removeFile, textOfFile, writeSecretFile } from '../settings/secret-files.ts';
-import { defineVerb, type Invocation, noOptions, type Verb } from '../verb.ts';
+import { defineVerb, type Invocation, noOptions } from '../verb.ts';
 
-const save = defineVerb({
+export const profileSave = defineVerb({
   name: 'profile save',
+  isOffline: true,
   usage: '--endpoints URL,… [--cacert FILE] [--cert FILE --key FILE] [--user NAME [--password-file FILE]]',
   summary: 'saves the cluster and your credentials for later commands',
   details:
@@ -40,8 +41,9 @@ const save = defineVerb({
   },
 });
 
-const show = defineVerb({
+export const profileShow = defineVerb({
   name: 'profile show',
+  isOffline: true,
   usage: '',
   summary: 'shows the saved settings or those of your login, except the password',
   options: noOptions,
@@ -58,8 +60,9 @@ const show = defineVerb({
   },
 });
 
-const remove = defineVerb({
+export const profileRemove = defineVerb({
   name: 'profile remove',
+  isOffline: true,
   usage: '',
   summary: 'removes the saved settings',
   options: noOptions,
@@ -69,8 +72,6 @@ const remove = defineVerb({
     return 0;
   },
 });
-
-export const profileVerbs: readonly Verb[] = [save, show, remove].map((verb) => ({ ...verb, isOffline: true }));
 
 function pathOf({ args, session }: Pick<Invocation, 'args' | 'session'>): string {
   if (args.length > 0) throw usageError('the profile commands take no arguments');

@@ -62,5 +62,5 @@ export function addressesText(service: string, addresses: readonly ListedAddress
 
 /** A user who may not read the ledger asks the agent. Rejects if that fails too. */
 async function readAddresses({ call, openAgent, random }: Session, setup: Setup): Promise<ListedAddress[] | undefined> {
-  return (await listAddresses(setup, random)) ?? openAgent?.().virtualAddresses(call());
+  return (await listAddresses(setup, random)) ?? (await openAgent?.())?.virtualAddresses(call());
 }

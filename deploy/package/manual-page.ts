@@ -2,7 +2,7 @@
 
 import { devSummary, guardSummary, runSummary } from '../../bin/help.ts';
 import { roleNames, roles, syncNames } from '../../bin/roles.ts';
-import { verbSummaries } from '../../cli/main.ts';
+import { verbSummaries } from '../../cli/verbs.ts';
 import { productVersion } from '../../common/version.ts';
 
 interface Item {
@@ -10,7 +10,7 @@ interface Item {
   readonly summary: string;
 }
 
-export function manualPage(): string {
+export async function manualPage(): Promise<string> {
   const commands = [
     ...[...roleNames, ...syncNames].map((name) => ({ name, summary: roles[name].summary })),
     { name: 'guard', summary: guardSummary },
@@ -35,7 +35,7 @@ export function manualPage(): string {
     ...commands.flatMap(definition),
     '.SH CLIENT COMMANDS',
     'Those that etcdctl has take its flags, and print what it prints.',
-    ...verbSummaries.flatMap(definition),
+    ...(await verbSummaries()).flatMap(definition),
     '.SH FILES',
     ...files.flatMap(definition),
     '.SH EXIT STATUS',

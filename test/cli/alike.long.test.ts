@@ -3,10 +3,12 @@
 import { writeFileSync } from 'node:fs';
 import test from 'ava';
 import { examples } from '../../cli/examples.ts';
-import { verbs } from '../../cli/verbs.ts';
+import { loadVerbs } from '../../cli/verbs.ts';
 import { peopleOf, putInstance } from '../access/people.ts';
 import { foundCluster } from '../harness/joined-cluster.ts';
 import { runToEnd } from './verb-run.ts';
+
+const verbs = await loadVerbs();
 
 /** They run until they are stopped, wait, contact another system, or change this machine. */
 const apart =

@@ -3,10 +3,12 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { verbs } from '../../cli/verbs.ts';
+import { loadVerbs } from '../../cli/verbs.ts';
 import { execute, temporaryDirectory } from '../harness/rollcall.ts';
 import { withTools } from '../harness/tools.ts';
 import { runToEnd } from './verb-run.ts';
+
+const verbs = await loadVerbs();
 
 async function script(name: string): Promise<string> {
   const { exitCode, stdout } = await runToEnd(['completion', name]);

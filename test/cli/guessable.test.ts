@@ -9,13 +9,15 @@ import { isEtcdctls, matching } from '../../cli/command-names.ts';
 import { examples } from '../../cli/examples.ts';
 import { runVerb } from '../../cli/main.ts';
 import { globalOptions } from '../../cli/settings/global-options.ts';
-import { groupNames, verbs } from '../../cli/verbs.ts';
+import { groupNames, loadVerbs, verbNames } from '../../cli/verbs.ts';
 import { networkClient } from '../../common/client/network-client.ts';
 import { parseFlags } from '../../common/config/flags.ts';
 import { isDestructive, nearestName } from '../../common/config/nearest.ts';
 import { execute, rollcallBin, temporaryDirectory } from '../harness/rollcall.ts';
 import { startCoreNode } from './core-node.ts';
 import { recordedEnvironment, runToEnd } from './verb-run.ts';
+
+const verbs = await loadVerbs();
 
 const texts = await helpTexts();
 
@@ -28,7 +30,7 @@ test('the overview fits on one screen, begins with everyday work, and names ever
 });
 
 test('each of our own commands has an example, whose flags exist', (t) => {
-  const own = [...texts].filter(([name]) => name !== '' && !groupNames().includes(name) && !isEtcdctls(name));
+  const own = [...texts].filter(([name]) => name !== '' && !groupNames.includes(name) && !isEtcdctls(name));
   for (const [name, text] of own) {
     t.regex(text, new RegExp(`\nExamples?:\n {2}rollcall ${name}`), name);
     const verb = verbs.find((each) => each.name === name);
@@ -50,7 +52,7 @@ test('the program prints the same help from its file as from its code', async (t
 });
 
 test("only etcdctl's commands can be abbreviated, and every alias leads to a command", (t) => {
-  const meaning = (typed: string) => [...new Set(matching(verbs, typed.split(' ')).map(({ name }) => name))].join();
+  const meaning = (typed: string) => [...new Set(matching(verbNames, typed.split(' ')))].join();
   for (const [typed, name] of Object.entries({ p: 'put', 'member l': 'member list' })) t.is(meaning(typed), name);
   for (const typed of ['ex', 'doc', 'stat', 'node f', 'service s']) t.is(meaning(typed), '', typed);
   for (const [alias, name] of aliases) t.is(meaning(alias), name);

@@ -2,8 +2,8 @@
 
 import test from 'ava';
 import { txnKeepingLocks } from '../../cli/etcd/entry-puts.ts';
-import { isVerb, verbSummaries } from '../../cli/main.ts';
-import { verbs } from '../../cli/verbs.ts';
+import { isVerb } from '../../cli/main.ts';
+import { loadVerbs, verbNames, verbSummaries } from '../../cli/verbs.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { put } from '../../common/wire/api/txn.ts';
@@ -11,6 +11,8 @@ import { Etcd } from '../harness/etcd.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
 import { withEtcd } from '../harness/tools.ts';
 import { runToEnd } from './verb-run.ts';
+
+const [verbs, summaries] = [await loadVerbs(), await verbSummaries()];
 
 withEtcd('global flags stand before or after the verb, or in variables of either name', async (t) => {
   const etcd = await Etcd.start(t);
@@ -78,6 +80,13 @@ withEtcd('txn prints the same for entries of Consul’s KV as for other keys, ho
   }
 });
 
+test('each row of the table loads the verb of its name', (t) => {
+  t.deepEqual(
+    verbs.map(({ name }) => name),
+    verbNames,
+  );
+});
+
 test('verbs may be cut short where that is unique', (t) => {
   t.true(isVerb('compact'));
   t.true(isVerb('service'));
@@ -96,7 +105,7 @@ test('every verb has a summary and help with its flags', async (t) => {
   }
   for (const { name } of verbs)
     t.true(
-      verbSummaries.some((row) => row.name === name.split(' ')[0]),
+      summaries.some((row) => row.name === name.split(' ')[0]),
       name,
     );
 });

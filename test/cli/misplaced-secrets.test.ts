@@ -3,9 +3,11 @@
 import { writeFileSync } from 'node:fs';
 import test from 'ava';
 import { loadRole, roles, roleTable } from '../../bin/roles.ts';
-import { verbs } from '../../cli/verbs.ts';
+import { loadVerbs } from '../../cli/verbs.ts';
 import { loadOptions } from '../../common/config/load-options.ts';
 import { execute, rollcallBin } from '../harness/rollcall.ts';
+
+const verbs = await loadVerbs();
 
 const secrets = [
   'Tr0ub4dorXcorrectHorse',

@@ -5,10 +5,6 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { PassThrough } from 'node:stream';
 import type { ExecutionContext } from 'ava';
-import { fetchKeys } from '../../access/login/fetch-keys.ts';
-import { openProvider } from '../../access/sign-on/provider.ts';
-import { exchange } from '../../access/trust/join-exchange.ts';
-import { remoteAccess } from '../../access/trust/remote-access.ts';
 import { openLocalAgent } from '../../cli/local-agent.ts';
 import { runVerb } from '../../cli/main.ts';
 import type { SessionEnvironment } from '../../cli/session.ts';
@@ -78,10 +74,6 @@ export function recordedEnvironment(options: VerbOptions = {}, input = new PassT
       (async (address, ...rest) => (address.startsWith('127.') ? testPort(address, ...rest) : 'dead')),
     // These contact only the servers that the test names.
     openClient: networkClient,
-    remoteAccess,
-    fetchKeys,
-    openProvider,
-    exchange,
     readFile: (path) => {
       if (path !== hostSettingsPath) return readUserText(path);
       if (options.hostSettings !== undefined) return options.hostSettings();
@@ -92,7 +84,7 @@ export function recordedEnvironment(options: VerbOptions = {}, input = new PassT
     otherCommands: ['server'],
     findMachine: options.findMachine ?? (() => undefined),
     ...(options.agent && {
-      openAgent: (named) => openLocalAgent({ ...options.env, CONSUL_HTTP_ADDR: options.agent }, named),
+      openAgent: async (named) => openLocalAgent({ ...options.env, CONSUL_HTTP_ADDR: options.agent }, named),
     }),
   };
   return {

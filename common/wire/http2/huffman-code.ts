@@ -28,9 +28,7 @@ function canonicalCodes(): Uint32Array {
   let code = 0;
   for (let length = 1; length <= 30; length++) {
     code *= 2;
-    for (let symbol = 0; symbol <= endOfString; symbol++) {
-      if (codeLengths[symbol] === length) result[symbol] = code++;
-    }
+    for (let at = codeLengths.indexOf(length); at !== -1; at = codeLengths.indexOf(length, at + 1)) result[at] = code++;
   }
   return result;
 }
