@@ -145,17 +145,21 @@ export async function start(
   if (proxyMode === undefined) check(given);
   const callers = parseCallers(given.callers);
   const handover = given.proxy ? await Handover.open(environment) : undefined;
-  const node = valuesOf('agent', given).node || ownNodeName();
+  const { preset } = given;
+  const isReader = preset === 'dns' || preset === 'proxy';
+  const named = valuesOf('agent', given).node;
+  // A separate responder or proxy must not take the name under which its machine's agent joins.
+  const joinsAs = named || (isReader ? `${ownNodeName()}-${preset}` : ownNodeName());
   const joining = { ...environment, exchange };
   const { datacenter } = homeOf(given);
   const joined = await JoinedHost.open({
     ...joining,
     values: await withFounderToken(given, joining),
-    node,
+    node: joinsAs,
     datacenter,
   });
+  const node = joined === undefined ? named || ownNodeName() : joinsAs;
   const values = { ...given, ...joined?.settings };
-  const { preset } = values;
   // The agent, which has the dashboard, starts before the responder.
   let neighbor: DnsNeighbor | undefined;
   const host: HostFacts = {
@@ -170,7 +174,7 @@ export async function start(
   };
   const roles = partsOf(values).map((name) => (last: AsyncDisposableStack) => preparePart(name, host, last));
   // In a process with an agent, `--drop-expired` is about the services of this host, and not about those that it reads.
-  const dropExpired = values.dropExpired && (preset === 'dns' || preset === 'proxy');
+  const dropExpired = values.dropExpired && isReader;
   const openIntentions = intentionsOpener(values, { ...environment, node, joined, callers });
   const running = await startParts({
     ...environment,

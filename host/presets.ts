@@ -16,7 +16,7 @@ const reader = {
   ...joining,
   node: rowsIn('Cluster').text(
     'NAME',
-    'with --join: the name under which this process joins, instead of the host name',
+    'the name of this process in a cluster that it joins, at every start (default: the host name with -dns or -proxy)',
   ),
 };
 
@@ -45,7 +45,7 @@ export function preset(name: PartName) {
   return {
     options: table,
     adapt: (values: Values, origins: ReadonlyMap<string, Origin>) => ({
-      values: { ...values, isEtcdPortChosen: origins.has('listen-addr') },
+      values: { ...withoutSharedToken(values, origins), isEtcdPortChosen: origins.has('listen-addr') },
       warnings: [],
     }),
     check: (values: Values) => host.check(hostValues(values)),
@@ -53,4 +53,14 @@ export function preset(name: PartName) {
     start: (values: Values, environment: RoleEnvironment, proxyMode?: ProxyMode) =>
       host.start(hostValues(values), environment, { proxyMode }),
   };
+}
+
+/** All units of a machine read ROLLCALL_JOIN, which is meant for its host if this process has credentials of its own. */
+function withoutSharedToken(values: Values, origins: ReadonlyMap<string, Origin>): Values {
+  const isShared = (flag: keyof typeof joining): boolean => {
+    const origin = origins.get(flag);
+    return origin?.kind === 'environment' && joining[flag].env.some((name) => name === origin.name);
+  };
+  if (!origins.has('cert') && !origins.has('user')) return values;
+  return { ...values, ...(isShared('join') && { join: '' }), ...(isShared('join-file') && { joinFile: '' }) };
 }

@@ -366,7 +366,8 @@ async function virtualCheck({ random }: Session, domain: string): Promise<Findin
 async function rotationCheck(session: Session, nodes: readonly Node[]): Promise<Finding[]> {
   const records = new KnownRecords(await readRowsIfAllowed(session, joinPrefix));
   if (records.authority === undefined) return [];
-  const registered = new Set(nodes.map(({ name }) => name));
+  const readers = (await recordedReaders(session)).map(({ name }) => name.replace(/^host on /, ''));
+  const registered = new Set([...nodes.map(({ name }) => name), ...readers]);
   const report = rotationReport(records, await readMembers(session));
   return [rotationFinding(records.authority, report, registered), ...absentHostFindings(records.hosts, registered)];
 }

@@ -2,6 +2,9 @@
 
 import { createServer } from 'node:http';
 import test from 'ava';
+import { loadRoleSettings } from '../../bin/role-settings.ts';
+import { preset } from '../../host/presets.ts';
+import { ownNodeName } from '../../registry/records/names/node-name.ts';
 import { dnsClient } from '../harness/dns-client.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';
@@ -17,7 +20,7 @@ test.serial('a sidecar, a DNS responder and a proxy each join with a token, and 
     ['agent', `--http-addr=${api}`, '--advertise=127.0.0.1'],
     ['dns', `--listen=${dns}`],
     ['proxy', `--listen-addr=${etcd}`, `--route=${http}=web`],
-  ].map((args) => new Machine(t, memoryDirectory(t), api, [...args, `--node=${args[0]}-1`]));
+  ].map((args) => new Machine(t, memoryDirectory(t), api, args[0] === 'agent' ? [...args, '--node=agent-1'] : args));
   for (const each of [agent, responder, proxy]) await each.start(await core.token('--services=web'));
   const web = createServer((_, response) => response.end()).listen(0, '127.0.0.1');
   t.teardown(() => web.close().closeAllConnections());
@@ -40,7 +43,17 @@ test.serial('a sidecar, a DNS responder and a proxy each join with a token, and 
   }
   await works();
   await core.hasInstances('web/agent-1');
+  await t.throwsAsync(core.run('node', 'forget', `${ownNodeName()}-dns`), { message: /-dns is running/ });
   for (const each of [agent, responder, proxy]) t.notRegex(each.process.output(), /denied/);
+});
+
+test('a preset with credentials of its own leaves the shared token to the host', (t) => {
+  const env = { ROLLCALL_JOIN: 'token' };
+  const tokenOf = (name, argv) => loadRoleSettings(name, preset(name), { argv, env }).values.join;
+  for (const name of ['agent', 'dns', 'proxy']) {
+    t.is(tokenOf(name, ['--cert=a', '--key=b']), '');
+    t.is(tokenOf(name, []), 'token');
+  }
 });
 
 test('a preset names its own flags, and takes none of another part', async (t) => {
