@@ -7,7 +7,8 @@ import type { OptionTable } from '../common/config/option.ts';
 import { withoutValues } from '../common/config/rejected-values.ts';
 import { readEnvironmentFile } from '../common/files/environment-file.ts';
 import { type FileFinding, findingOf } from '../common/files/file-finding.ts';
-import { readUserText } from '../common/files/user-file.ts';
+import { FileProblem } from '../common/files/file-problem.ts';
+import { decodeSettings, hasByteOrderMark, readUserBytes } from '../common/files/user-file.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { loadRoleSettings } from './role-settings.ts';
 import { loadRole, type RoleName, roles, roleTable } from './roles.ts';
@@ -25,7 +26,10 @@ export async function settingsFindings(
   const places = new Map<string, Place>();
   for (const file of envFiles) {
     try {
-      const { variables, lines, warnings } = readEnvironmentFile(readUserText(file));
+      const bytes = readUserBytes(file);
+      if (hasByteOrderMark(bytes))
+        throw new FileProblem('has a byte order mark, which systemd does not read; save it as UTF-8 without one');
+      const { variables, lines, warnings } = readEnvironmentFile(decodeSettings(bytes));
       for (const [name, line] of lines) {
         env.set(name, variables[name]!);
         places.set(name, { file, line });

@@ -45,7 +45,7 @@ export function remoteAccess(record: DatacenterRecord, { directory, readFile }: 
   const { values, credentials } = inFile(path, () => {
     const text = directory === '' ? '' : readIfPresent(path, readFile);
     const { variables: env, warnings } = readEnvironmentFile(text);
-    const wrong = warnings.find(({ isOfSystemd }) => !isOfSystemd);
+    const [wrong] = warnings;
     if (wrong !== undefined) throw new Error(`line ${wrong.line}: ${wrong.message}`);
     const { values, origins } = loadOptions(fileOptions, { argv: [], env, prefixes: ['ROLLCALL_'] });
     const credentials = readCredentials(values);

@@ -30,7 +30,6 @@ export function readBody(bodies: BodyReader, request: IncomingMessage): Promise<
  * service with such an id could never be removed.
  */
 function parseWellFormed(text: string): unknown {
-  if (text.length > shortTextMax && nesting(text) > nestingMax) throw new Error(`is nested deeper than ${nestingMax}`);
   const value: unknown = JSON.parse(text);
   return /\\u[dD][89a-fA-F]/.test(text) ? wellFormed(value) : value;
 }
@@ -70,6 +69,8 @@ export async function readJsonBody(
 /** Throws a Refusal. */
 export function parseJsonBody(text: string, parse: (text: string) => unknown = parseWellFormed): unknown {
   try {
+    if (text.length > shortTextMax && nesting(text) > nestingMax)
+      throw new Error(`is nested deeper than ${nestingMax}`);
     return parse(text);
   } catch (error) {
     throw new Refusal(400, `request body: is not valid JSON: ${messageOf(error)}`);

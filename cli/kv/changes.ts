@@ -89,7 +89,11 @@ export const kvImport: Verb = defineVerb({
   },
   async run({ args: [word, ...more], session, values }) {
     if (word === undefined || more.length > 0) throw usageError('kv import needs one argument: JSON, @FILE or -');
-    const { entries, warnings } = checked(await dataOf(session, word, importLimits.bytes), keyOf([values.prefix]));
+    const { entries, warnings } = checked(
+      await dataOf(session, word, importLimits.bytes),
+      keyOf([values.prefix]),
+      word,
+    );
     for (const warning of warnings) session.out.complain(`Warning: ${warning}`);
     // The roles of people may write what they may read, so this also finds a missing right before the first write.
     const existing = await existingKeys(session, entries);
@@ -124,12 +128,13 @@ async function existingKeys(session: Session, entries: readonly Exported[]): Pro
   return existing;
 }
 
-function checked(file: Buffer, prefix: string): Import {
+function checked(file: Buffer, prefix: string, source: string): Import {
   try {
     if (!isReachable(prefix)) throw new Error('--prefix cannot have "//", "." or ".." as a part');
     return parseExport(file, prefix);
   } catch (error) {
-    throw failure(`nothing was imported: ${messageOf(error)}`);
+    const place = source.startsWith('@') ? `${source.slice(1)}: ` : '';
+    throw failure(`nothing was imported: ${place}${messageOf(error)}`);
   }
 }
 

@@ -1,9 +1,8 @@
 // The file of `consul kv export`: a JSON list of `{"key", "flags", "value"}`, with the value in base64. Pure.
 
 import { otherScope } from '../../common/consul/json-fields.ts';
-import { notJson } from '../../common/files/json-document.ts';
+import { whyNotJson } from '../../common/files/json-document.ts';
 import { decodeText } from '../../common/files/user-file.ts';
-import { messageOf } from '../../common/runtime/error-text.ts';
 import { isMapping } from '../../common/runtime/parsed-values.ts';
 import { formatSize } from '../../common/runtime/units.ts';
 import type { KvEntry } from '../../registry/records/kv/kv-entry.ts';
@@ -101,7 +100,7 @@ function parsed(text: string): unknown {
     name.toLowerCase() === 'flags' && typeof value === 'number' ? context?.source : value;
   try {
     return JSON.parse(text, exactly);
-  } catch (error) {
-    throw notJson(Number(/\(line (\d+) column \d+\)$/.exec(messageOf(error))?.[1]) || undefined);
+  } catch {
+    throw whyNotJson(text);
   }
 }

@@ -4,8 +4,6 @@
 export interface LineWarning {
   readonly line: number;
   readonly message: string;
-  /** The line has its effect here, but not in a unit. */
-  readonly isOfSystemd?: true;
 }
 
 export interface EnvironmentFile {
@@ -40,9 +38,6 @@ export function readEnvironmentFile(text: string): EnvironmentFile {
         if (earlier !== undefined) noEffect(earlier, `${name} is set again in line ${line}`);
         variables.set(name, read.value);
         lines.set(name, line);
-        if (/[^\w \t]/.test(content.slice(0, equals))) {
-          warnings.push({ line, message: `systemd does not know the name ${name} here`, isOfSystemd: true });
-        }
         if ((/[ \t]#/.test(read.value) && !/["']$/.test(content.trimEnd())) || /["'][ \t]#/.test(content)) {
           warnings.push({ line, message: `"#" begins no comment here: it is part of the value of ${name}` });
         }
@@ -51,7 +46,7 @@ export function readEnvironmentFile(text: string): EnvironmentFile {
       }
       if (read.isOpen && end > lineEnd + 1 && lineEnd >= 0) {
         noEffect(line + 1, 'a quote in the line before is not closed, so the rest is its value');
-      }
+      } else if (read.isOpen) warnings.push({ line, message: 'a quote is not closed; the file may be cut short' });
     }
     for (; at <= end; at++) if (text[at] === '\n') line++;
   }

@@ -1,10 +1,14 @@
-// Finds characters that an editor does not show, or shows as a blank. They come with text that was
+// Finds characters that an editor does not show, or shows as a blank or a plain quote. They come with text that was
 // copied from a web page or a chat, and give a file that looks right another meaning. Pure.
 
 import { FileProblem } from './file-problem.ts';
 
 const invisible = /(?![ \t\n\r])[\p{Cc}\p{Cf}\p{Z}\p{Default_Ignorable_Code_Point}\u2800]/gu;
-const quotedOrComment = /"[^"]*"?|'[^']*'?|(?<![^ \t])(?:#|\/\/).*/gs;
+/** Of all formats. A quote that is not closed ends with its line. */
+const quotedOrComment = /"(?:[^"\\\n]|\\.?)*"?|'[^'\n]*'?|(?<![^\s])(?:(?:#|\/\/).*|\/\*[\s\S]{0,2000}?\*\/)|^;.*/gm;
+/** A whole value between typographic quotes, which a word processor has put in the place of plain ones. */
+const typographic =
+  /[:=[{,-] ?[\u2018\u201a\u201c\u201e][^\n\u2018\u2019\u201a\u201c\u201d\u201e]{0,200}[\u2019\u2018\u201d\u201c] ?(?:[,\]}:]|$)/;
 
 /** `a no-break space (U+00A0)` for the first such character; undefined if there is none. */
 export function invisibleName(text: string): string | undefined {
@@ -21,9 +25,12 @@ export function invisibleName(text: string): string | undefined {
 
 /** Comments may have any, and quoted text any space. After a letter that is not ASCII, one may be a part of a word or an emoji. */
 export function refuseInvisible(text: string): void {
-  if (text.search(invisible) < 0) return;
-  for (const [index, line] of text.split('\n').entries()) {
-    const content = line.replace(quotedOrComment, (part) => (/^["']/.test(part) ? part.replace(/\p{Z}/gu, ' ') : ''));
+  if (!/[^\t\n -~]/.test(text)) return;
+  const harmless = (part: string): string =>
+    /^["']/.test(part) ? part.replace(/[\p{Z}\u2018-\u201e]/gu, ' ') : part.replace(/[^\n]/g, ' ');
+  for (const [index, content] of text.replace(quotedOrComment, harmless).split('\n').entries()) {
+    if (typographic.test(content.trimEnd()))
+      throw new FileProblem('has a value in typographic quotes; type plain ones instead, or around them', index + 1);
     for (const { 0: character, index: at } of content.matchAll(invisible)) {
       const isOfWord = /[^\t -~]/.test(content.charAt(at - 1)) || /^\ufe0f\u20e3/.test(content.slice(at, at + 2));
       if (isOfWord) continue;

@@ -15,6 +15,7 @@ import {
   tooManyParts,
 } from './document-tree.ts';
 import { FileProblem } from './file-problem.ts';
+import { userFileBytesMax } from './user-file.ts';
 
 /** Returns no document for `null`. Throws a FileProblem. */
 export function readJson(
@@ -63,6 +64,16 @@ function parsed(text: string): ValueNode {
   }
 }
 
-export function notJson(line?: number): FileProblem {
+/** For a text that `JSON.parse` has refused. That of a large one has no line. */
+export function whyNotJson(text: string): unknown {
+  try {
+    if (text.length <= userFileBytesMax) parsed(text);
+  } catch (problem) {
+    return problem;
+  }
+  return notJson();
+}
+
+function notJson(line?: number): FileProblem {
   return new FileProblem('is not valid JSON: look for a missing or extra comma, quote or bracket, or a comment', line);
 }

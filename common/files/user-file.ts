@@ -69,7 +69,11 @@ export function decodeSettings(bytes: Buffer): string {
 
 /** OpenSSL takes bytes, also DER, and skips what stands between the blocks. It does not know UTF-16. */
 export function decodePem(bytes: Buffer): Buffer {
-  return getBOMEncoding(bytes) === null ? bytes : Buffer.from(decodeText(bytes));
+  return hasByteOrderMark(bytes) ? Buffer.from(decodeText(bytes)) : bytes;
+}
+
+export function hasByteOrderMark(bytes: Buffer): boolean {
+  return getBOMEncoding(bytes) !== null;
 }
 
 function joined(chunks: readonly Buffer[], bytesMax: number): Buffer {

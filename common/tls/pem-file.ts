@@ -1,6 +1,6 @@
 // Reads and checks the files named in the TLS settings. Errors name the setting and the path.
 
-import { X509Certificate } from 'node:crypto';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { FileProblem } from '../files/file-problem.ts';
 import { decodePem, readUserBytes, readUserBytesLater } from '../files/user-file.ts';
 import { messageOf } from '../runtime/error-text.ts';
@@ -17,6 +17,8 @@ export interface FileSetting {
 
 /** Larger than any bundle of CAs, so a longer file is a mistake. */
 const bytesMax = 16 * 1024 * 1024;
+
+const invalid = 'is invalid; look for a missing line, for indentation, or for blanks and other characters in it';
 
 /** By path: what this process itself wants a file to contain. The disk may be full or read-only. */
 export const heldFiles = new Map<string, Buffer>();
@@ -51,16 +53,14 @@ export function certificatesOf(bytes: Buffer, setting: FileSetting): string {
   const text = bytes.toString('latin1');
   const certificates = pemBlocks(text, 'CERTIFICATE');
   if (certificates.length === 0) throw problem(setting, 'contains no PEM certificate');
+  if (certificates.length < text.split('-----BEGIN CERTIFICATE-----').length - 1)
+    throw problem(setting, 'a certificate lacks its END line; the file may be cut short');
   for (const [index, certificate] of certificates.entries()) {
     try {
       new X509Certificate(certificate);
     } catch (error) {
       const which = `certificate ${index + 1} of ${certificates.length}`;
-      throw problem(
-        setting,
-        `${which} is invalid; look for a missing line, or for blanks and other characters in it (${messageOf(error)})`,
-        error,
-      );
+      throw problem(setting, `${which} ${invalid} (${messageOf(error)})`, error);
     }
   }
   return `${certificates.join('\n')}\n`;
@@ -70,6 +70,11 @@ export function keyOf(bytes: Buffer, setting: FileSetting): string {
   const text = bytes.toString('latin1');
   if (/ENCRYPTED/.test(text)) throw problem(setting, 'keys with a passphrase are not supported');
   if (!/-----BEGIN [A-Z ]*PRIVATE KEY-----/.test(text)) throw problem(setting, 'contains no PEM private key');
+  try {
+    createPrivateKey(text);
+  } catch (error) {
+    throw problem(setting, `the key ${invalid} (${messageOf(error)})`, error);
+  }
   return text;
 }
 

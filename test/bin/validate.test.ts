@@ -31,6 +31,12 @@ test('a route that a host could not open is an error before it starts', (t) => {
   t.regex(lines.join('\n'), /env:1.*--proxy-route/);
 });
 
+test('an environment file that systemd would misread is named', (t) => {
+  const said = (env) => validate(t, { env }, '--role=host', '--env-file=env').lines[0];
+  t.regex(said('\ufeffROLLCALL_HOST_LEASE_TTL=30s\n'), /^env: error: has a byte order mark/);
+  t.regex(said('ROLLCALL_HOST_DATA_DIR="/var/li'), /^env:1: warning: a quote is not closed/);
+});
+
 test('errors of every kind of file have file and line', (t) => {
   const files = {
     'a.yaml': Buffer.from('service: a\ntags: [köln]', 'latin1'),

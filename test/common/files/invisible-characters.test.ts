@@ -42,6 +42,18 @@ test('comments, quoted spaces, emoji and other scripts stay as they are, but no 
   t.throws(() => decodeSettings(Buffer.from('{"Name": "web\u200b"}')), { message: /U\+200B/ });
 });
 
+test('the quotes and comments of every format may have a no-break space', (t) => {
+  for (const text of ['{"a": "5\\" disk\u00a0x"}', '/* a\n\u00a0b */\nc = 1', '; a\u00a0b\nA=1'])
+    t.is(decodeSettings(Buffer.from(text)), text);
+});
+
+test('a value in typographic quotes is refused, but not a text that contains some', (t) => {
+  for (const line of ['tags: [v2, “blue”]', 'a: ‘b’', '- „b“', 'A=“b”', '{“a”: 1}'])
+    t.throws(() => decodeSettings(Buffer.from(`a: b\n${line}`)), { message: /^line 2: .*typographic/ });
+  for (const text of ['a: the “blue” one', 'a: "“blue”"', '# a: “b”', 'a: it’s “ok”'])
+    t.is(decodeSettings(Buffer.from(text)), text);
+});
+
 test('the value of a variable with such a character is refused with its name', (t) => {
   t.throws(() => loadOptions(table, { argv: [], env: { X_PORT: '8\u200b0' }, prefixes: ['X_'] }), {
     message: /U\+200B/,
