@@ -215,7 +215,7 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
     udpPorts: () => new Set(socketsSeenBy('self', 'udp').map(({ local }) => local.port)),
     waitsLimit: waitsLimit(setup.httpPlaces.length),
     descriptors: apiDescriptors(setup.httpPlaces.length),
-    machine: { hostName: hostname(), process: ownProcess(), release: productVersion, home: data.home },
+    machine: { hostName: hostname(), process: ownProcess(), home: data.home },
     past: setup.past,
     isShuttingDown: shutdownProbe(),
     isRunning,

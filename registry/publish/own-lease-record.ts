@@ -1,5 +1,6 @@
 // The record of this process's lease, in the form of its other records.
 
+import { productVersion } from '../../common/version.ts';
 import { type HolderHost, type LeaseRecord, leaseRecordKey, leaseRecords } from '../records/leases/lease-record.ts';
 import type { DesiredRecord } from './desired-record.ts';
 
@@ -21,6 +22,13 @@ export function ownLeaseRecord(
   { node, name, dropExpired, place }: LeaseHolder,
   { leaseId, ...lease }: OwnLeaseFacts,
 ): readonly [string, DesiredRecord] {
-  const value = leaseRecords.format({ node, holder: name, ...lease, dropExpired, ...place?.() });
+  const value = leaseRecords.format({
+    node,
+    holder: name,
+    ...lease,
+    dropExpired,
+    ...place?.(),
+    release: productVersion,
+  });
   return [leaseRecordKey(node, leaseId), { value, essence: value }];
 }

@@ -53,8 +53,8 @@ export const leaseRecords = declareRecord({
 });
 export type LeaseRecord = RecordOf<typeof leaseRecords>;
 
-/** Where the holder of a lease runs, and in which release. Only agents say so, and none before version 0.3. */
-export type HolderHost = Pick<LeaseRecord, 'address' | 'hostName' | 'process' | 'release' | 'home' | 'mayBeCopy'>;
+/** Where the holder of a lease runs. Only agents say so. */
+export type HolderHost = Pick<LeaseRecord, 'address' | 'hostName' | 'process' | 'home' | 'mayBeCopy'>;
 
 /** `/rollcall/registry/leases/host-a~694d8f0a`. The node comes first, for permissions. */
 export function leaseRecordKey(node: string, leaseId: bigint, prefix: string = defaultPrefix): string {
