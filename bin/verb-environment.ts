@@ -2,6 +2,9 @@
 // signals.
 
 import { uptime } from 'node:os';
+import { openProvider } from '../access/sign-on/provider.ts';
+import { exchange } from '../access/trust/join-exchange.ts';
+import { remoteAccess } from '../access/trust/remote-access.ts';
 import type { SessionEnvironment } from '../cli/session.ts';
 import { findMachineSettings } from '../cli/settings/own-machine.ts';
 import { lookupSrv } from '../common/client/endpoints/srv-lookup.ts';
@@ -12,6 +15,7 @@ import { fetchText } from '../common/http/send-request.ts';
 import { onProcessSignals } from '../common/job/job-signals.ts';
 import { startWatchedJob } from '../common/job/watched-job.ts';
 import { silentLogger } from '../common/log.ts';
+import { realSenses } from '../network/bystanders/real-senses.ts';
 import { withOwnLibraries } from './library-path.ts';
 import type { RunContext } from './process-shell.ts';
 import { outliveReader, writeOutput } from './process-shell.ts';
@@ -45,6 +49,11 @@ export function verbEnvironment(context: RunContext, otherCommands: readonly str
     lookupSrv,
     lookUpHost,
     openClient: networkClient,
+    remoteAccess,
+    openProvider,
+    exchange,
+    senses: realSenses,
+    fetchKeys: async (...source) => (await import('../access/login/fetch-keys.ts')).fetchKeys(...source),
     reach: async (...port) => (await import('../registry/keeper/tcp-reach.ts')).tcpReach(...port),
     testPort: async (...port) => (await import('../registry/keeper/tcp-reach.ts')).testPort(...port),
     readFile: readUserText,

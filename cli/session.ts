@@ -2,6 +2,10 @@
 // and calls with the command's deadline. One session serves one command.
 
 import type { Readable } from 'node:stream';
+import type { FetchKeys } from '../access/login/fetch-keys.ts';
+import type { OpenProvider } from '../access/sign-on/provider.ts';
+import type { JoinEnvironment } from '../access/trust/join-exchange.ts';
+import type { AccessFiles } from '../access/trust/remote-access.ts';
 import type { UserPassword } from '../common/client/auth/token-keeper.ts';
 import type { ClusterClient, OpenClient } from '../common/client/cluster-client.ts';
 import type { EndpointDiscovery } from '../common/client/endpoints/cluster-tracker.ts';
@@ -17,8 +21,11 @@ import { UsageError } from '../common/runtime/role.ts';
 import type { RestoreSnapshot } from '../common/snapshot/restore.ts';
 import { type ClientTls, readClientTls } from '../common/tls/client-tls.ts';
 import type { Call } from '../common/wire/api/call.ts';
+import type { Senses } from '../network/bystanders/bystanders.ts';
 import type { Reach, testPort } from '../registry/keeper/tcp-reach.ts';
 import { withFormatGuard } from '../registry/records/format-guard.ts';
+import type { DatacenterRecord } from '../registry/records/routing/datacenter-record.ts';
+import type { RemoteAccess } from '../registry/sites/site-access.ts';
 import type { LocalAgent } from './local-agent.ts';
 import { createPrinter } from './printers/create-printer.ts';
 import type { Printer } from './printers/printer.ts';
@@ -51,10 +58,17 @@ export interface SessionEnvironment {
   readonly lookupSrv: LookupSrv;
   /** The addresses of a host name; none if it does not exist. Rejects if the resolver fails. */
   readonly lookUpHost: (host: string) => Promise<readonly string[]>;
+  /** Shows the set-ups what other programs see of this machine. */
+  readonly senses: Senses;
   readonly openClient: OpenClient;
+  /** The way into another datacenter. Throws a UsageError. */
+  readonly remoteAccess: (record: DatacenterRecord, files: AccessFiles) => RemoteAccess;
   /** Tries whether a port accepts connections. Never rejects. */
   readonly reach: (host: string, port: number) => Promise<Reach>;
   readonly testPort: typeof testPort;
+  readonly fetchKeys: FetchKeys;
+  readonly openProvider: OpenProvider;
+  readonly exchange: JoinEnvironment['exchange'];
   /** Reads a text file. Throws the system's error. */
   readonly readFile: (path: string) => string;
   /** Absent: this machine has not joined a cluster. */

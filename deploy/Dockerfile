@@ -6,7 +6,7 @@ COPY common common
 COPY registry registry
 COPY access access
 COPY network network
-COPY edge edge
+COPY host host
 COPY dashboard dashboard
 COPY server server
 COPY agent agent
@@ -14,7 +14,6 @@ COPY proxy proxy
 COPY dns dns
 COPY sync sync
 COPY cli cli
-COPY ui ui
 COPY bin bin
 COPY deploy deploy
 COPY test test

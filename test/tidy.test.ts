@@ -557,7 +557,7 @@ test('an exported type has one meaning within its top-level directory', (t) => {
 
 test('parsed JSON is not cast to a type', (t) => {
   // Build tools read the project's own files, and the page reads what the same build sends it.
-  const checked = product.filter(({ path }) => !/^(deploy|dashboard\/page)\//.test(path) && path !== 'bin/entry.ts');
+  const checked = product.filter(({ path }) => !/^(deploy|dashboard\/page)\//.test(path) && path !== 'bin/main.ts');
   const cast = /\b(JSON\.parse|jsonIn|objectIn)\(.*\) as [^u]|: (?!unknown)[A-Z[][^=]* = JSON\.parse\(/;
   const lines = checked.flatMap(({ path, code }) => code.split('\n').map((line) => `${path}: ${line.trim()}`));
   t.deepEqual(

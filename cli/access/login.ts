@@ -5,7 +5,6 @@ import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:cryp
 import * as v from 'valibot';
 import { namedRole } from '../../access/etcd-roles/people-roles.ts';
 import { askCluster, type Question } from '../../access/trust/join-client.ts';
-import { exchange } from '../../access/trust/join-exchange.ts';
 import { joinPaths, loginAnswerSchema } from '../../access/trust/join-routes.ts';
 import { parseToken } from '../../access/trust/join-token.ts';
 import { endpointsOf, endpointUrl } from '../../access/trust/machine-files.ts';
@@ -108,6 +107,6 @@ function loginEnd(session: Session, files: LoginFiles): () => Promise<unknown> {
   }
 }
 
-function ask<Answer>({ clock, random }: Session, question: Question<Answer>): Promise<Answer> {
+function ask<Answer>({ clock, exchange, random }: Session, question: Question<Answer>): Promise<Answer> {
   return askCluster(question, { clock, exchange, random, log: silentLogger });
 }

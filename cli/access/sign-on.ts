@@ -1,6 +1,5 @@
 // `sign-on set`, `sign-on show` and `sign-on remove`: the OpenID Connect provider of the dashboard.
 
-import { openProvider } from '../../access/sign-on/provider.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { pemBlocks } from '../../common/x509/pem-blocks.ts';
 import {
@@ -58,7 +57,7 @@ export const signOnSet = defineVerb({
     const parsed = signOnRecord.read(JSON.stringify(settings));
     if ('problem' in parsed) throw badArgs(parsed.problem);
     const uris = ['Register these redirect URIs there:', ...settings.urls];
-    const provider = openProvider(settings, session.clock);
+    const provider = session.openProvider(settings, session.clock);
     const doubt = await provider.check().catch((error: unknown) => {
       for (const line of uris) session.out.complain(line);
       throw failure(`${issuer} cannot be used: ${messageOf(error)}; nothing was changed`);

@@ -4,7 +4,6 @@
 import { anonymousToken, modeTexts, ruleText } from '../../access/acl/acl-records.ts';
 import { type AclTable, isExpired } from '../../access/acl/acl-table.ts';
 import { type Decision, needText } from '../../access/acl/rights.ts';
-import { fetchKeys } from '../../access/login/fetch-keys.ts';
 import { type Judgement, LoginJudge } from '../../access/login/judge-login.ts';
 import { readTokenFile } from '../../common/consul/consul-options.ts';
 import { printableLine } from '../../common/printable-text.ts';
@@ -105,7 +104,7 @@ async function explainLogin(
 ): Promise<number> {
   const jwt = readTokenFile('--jwt-file', jwtFile) ?? '';
   const [table, datacenter = defaultDatacenter] = await Promise.all([readTable(session), ownDatacenter(session)]);
-  const judgement = await new LoginJudge({ ...session, fetchKeys, table: () => table, datacenter }).judge(method, jwt);
+  const judgement = await new LoginJudge({ ...session, table: () => table, datacenter }).judge(method, jwt);
   const refusal = 'refusal' in judgement ? judgement.refusal : undefined;
   const bound = 'links' in judgement ? linkNames(table, judgement.links) : undefined;
   const mode = table.mode ?? 'off';

@@ -1,6 +1,5 @@
 // A command's way into another datacenter, with the same files as the hosts use, or through the agent.
 
-import { remoteAccess } from '../../access/trust/remote-access.ts';
 import { silentLogger } from '../../common/log.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
@@ -18,7 +17,7 @@ export interface OpenSession extends Session {
 
 /** Throws if the files of this host are wrong. */
 export function openRemote(session: Session, record: DatacenterRecord): OpenSession {
-  const { agent, clock, global, random, readFile } = session;
+  const { agent, clock, global, random, readFile, remoteAccess } = session;
   const environment = { clock, random, log: silentLogger };
   const client =
     agent?.client(record.name) ?? remoteAccess(record, { directory: global.datacenterDir, readFile }).open(environment);

@@ -5,7 +5,6 @@ import type { Responder } from '../../common/config/forwarding-rules.ts';
 import { formatHostPort, type HostPort } from '../../common/config/host-port.ts';
 import type { Command } from '../../common/host/run-tool.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import type { Senses } from '../../network/bystanders/bystanders.ts';
 import { lasting, lastingHarm, observe } from '../../network/bystanders/bystanders.ts';
 import { scriptOf } from '../../network/virtual/setup-plan.ts';
 import type { SessionEnvironment } from '../session.ts';
@@ -35,9 +34,7 @@ export interface System {
   askOverTcp(server: HostPort, name: string): Promise<readonly string[]>;
 }
 
-export interface Context extends Pick<SessionEnvironment, 'clock' | 'out' | 'random'> {
-  /** Shows what other programs see of this machine. */
-  readonly senses: Senses;
+export interface Context extends Pick<SessionEnvironment, 'clock' | 'out' | 'random' | 'senses'> {
   readonly system: System;
   readonly isPrinted: boolean;
 }

@@ -1,7 +1,6 @@
 // `resolver setup`: its flags, and the responder that they mean. connect.ts does the work.
 
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { realSenses } from '../../network/bystanders/real-senses.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
 import { defineVerb, flag, type Verb } from '../verb.ts';
@@ -29,8 +28,8 @@ export const resolverSetup: Verb = {
     },
     async run({ args, session, values }) {
       if (args.length > 0) throw usageError('resolver setup takes no arguments; it finds the resolver by itself');
-      const { clock, out, random } = session;
-      const context = { clock, out, random, senses: realSenses, system: realSystem, isPrinted: values.print };
+      const { clock, out, random, senses } = session;
+      const context = { clock, out, random, senses, system: realSystem, isPrinted: values.print };
       try {
         if (values.undo) await disconnectResolver(context, await readFiles());
         else await connectResolver(context, await session.ownResponder(values));

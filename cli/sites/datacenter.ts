@@ -2,7 +2,6 @@
 
 import { addLink } from '../../access/join/add-link.ts';
 import { JoinStore } from '../../access/join/join-store.ts';
-import { exchange } from '../../access/trust/join-exchange.ts';
 import { readJoinToken } from '../../access/trust/join-options.ts';
 import type { JoinToken } from '../../access/trust/join-token.ts';
 import { silentLogger } from '../../common/log.ts';
@@ -198,7 +197,7 @@ async function link(
       '--join: only a cluster that was started with --init can renew a link; see docs/reference/datacenters.md',
     );
   if (cluster === token.cluster) throw failure('--join: the token is of this cluster, not of another one');
-  const environment = { clock: session.clock, random: session.random, log: silentLogger, exchange };
+  const environment = { clock: session.clock, random: session.random, log: silentLogger, exchange: session.exchange };
   const check = async (record: DatacenterRecord): Promise<void> => void (await identify(session, record));
   return orExit(addLink(store, { datacenter, own: { cluster, datacenter: own }, token, check }, environment));
 }

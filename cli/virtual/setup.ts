@@ -3,7 +3,6 @@
 import { type Command, runTool } from '../../common/host/run-tool.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { lastingHarm, observe } from '../../network/bystanders/bystanders.ts';
-import { realSenses } from '../../network/bystanders/real-senses.ts';
 import { checkScript, readNftVersion } from '../../network/nft/nft.ts';
 import {
   aliasOf,
@@ -135,13 +134,12 @@ async function setUp(session: Session, wishes: Wishes): Promise<void> {
 /** A new range may hide something that other programs use, such as a name server. The earlier state then comes back. */
 async function install(session: Session, setup: Setup, plan: PlanOptions): Promise<void> {
   const { before } = plan;
-  const observer = { clock: session.clock, random: session.random, senses: realSenses };
-  const seen = String(before?.range) === String(setup.range) ? undefined : await observe(observer);
+  const seen = String(before?.range) === String(setup.range) ? undefined : await observe(session);
   await runAll(setupCommands(setup, plan)).catch(async (error: unknown) => {
     if (before === undefined) await runAll(await undoing(setup)).catch(() => {}); // the first error says more
     throw error;
   });
-  const harm = seen && (await lastingHarm(observer, seen));
+  const harm = seen && (await lastingHarm(session, seen));
   if (harm === undefined) return;
   await runAll(before ? setupCommands(before, { ...plan, before: setup, hasBridge: true }) : await undoing(setup));
   throw new Error(`with the range ${setup.range}, ${harm}; the earlier settings are back, so choose another range`);

@@ -5,6 +5,10 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { PassThrough } from 'node:stream';
 import type { ExecutionContext } from 'ava';
+import { fetchKeys } from '../../access/login/fetch-keys.ts';
+import { openProvider } from '../../access/sign-on/provider.ts';
+import { exchange } from '../../access/trust/join-exchange.ts';
+import { remoteAccess } from '../../access/trust/remote-access.ts';
 import { openLocalAgent } from '../../cli/local-agent.ts';
 import { runVerb } from '../../cli/main.ts';
 import type { SessionEnvironment } from '../../cli/session.ts';
@@ -74,6 +78,10 @@ export function recordedEnvironment(options: VerbOptions = {}, input = new PassT
       (async (address, ...rest) => (address.startsWith('127.') ? testPort(address, ...rest) : 'dead')),
     // These contact only the servers that the test names.
     openClient: networkClient,
+    remoteAccess,
+    openProvider,
+    exchange,
+    fetchKeys,
     readFile: (path) => {
       if (path !== hostSettingsPath) return readUserText(path);
       if (options.hostSettings !== undefined) return options.hostSettings();
