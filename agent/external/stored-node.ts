@@ -57,20 +57,16 @@ export async function readStoredNode(service: Service, catalog: Catalog, name: s
 function failedNode(catalog: Catalog, name: string, held: readonly Instance[]): ExternalNode | undefined {
   const node = catalog.failed.node(name);
   if (node === undefined) return undefined;
-  const dropped = catalog.failed.instances().flatMap(({ instance }) => (instance.node === node.name ? instance : []));
+  const dropped = catalog.failed
+    .instancesOn(name)
+    .flatMap(({ instance }) => (instance.node === node.name ? instance : []));
   return { node, instances: new Map([...dropped, ...held].map((instance) => [instance.id, instance])), held: [] };
 }
 
 /** By key. */
 function membersOn(catalog: Catalog, name: string): ReadonlyMap<string, InstanceEntry> {
-  const members = new Map<string, InstanceEntry>();
-  for (const service of name === '' ? [] : catalog.services()) {
-    for (const member of service.whole().members()) {
-      const { node, service: serviceName, slot } = member.instance;
-      if (node.toLowerCase() === name.toLowerCase()) members.set(instanceKey(serviceName, slot), member);
-    }
-  }
-  return members;
+  const members = catalog.membersOn(name).filter(({ instance }) => instance.node.toLowerCase() === name.toLowerCase());
+  return new Map(members.map((member) => [instanceKey(member.instance.service, member.instance.slot), member]));
 }
 
 export interface NodeChange extends TxnParts {

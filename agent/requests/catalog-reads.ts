@@ -241,10 +241,7 @@ function entriesOf(catalog: Catalog, name: string, query: CatalogQuery): readonl
   const all = [...((query.chosen ?? catalog.service(label)?.named(name.toLowerCase())?.whole())?.members() ?? [])];
   const members = all.filter(({ instance }) => !instance.isHidden);
   const failed = query.chosen === undefined ? catalog.failed.instances(label) : [];
-  const entries = [
-    ...members.filter(hasName(name)).map((member) => entry(catalog, member)),
-    ...failed.filter(hasName(name)).map((member) => failedEntry(catalog, member)),
-  ];
+  const entries = entriesFrom(catalog, members.filter(hasName(name)), failed.filter(hasName(name)));
   const found = sorted(entries).filter(
     ({ member, node }) =>
       // Rights come first: otherwise the header that tells of hidden rows would confirm a guessed tag.
@@ -304,16 +301,8 @@ function hasMeta({ meta }: CatalogNode, { nodeMeta }: CatalogQuery): boolean {
   return nodeMeta.every(([name, value]) => Object.hasOwn(meta, name) && meta[name] === value);
 }
 
-/** Looks at each instance of the registry, but makes entries only of those that are wanted. */
-function entriesWith(catalog: Catalog, isWanted: (instance: Instance) => boolean): readonly Entry[] {
-  const entries: Entry[] = [];
-  for (const service of catalog.services()) {
-    for (const member of service.whole().members()) {
-      if (isWanted(member.instance)) entries.push(entry(catalog, member));
-    }
-  }
-  const failed = catalog.failed.instances().filter(({ instance }) => isWanted(instance));
-  return entries.concat(failed.map((member) => failedEntry(catalog, member)));
+function entriesFrom(catalog: Catalog, members: readonly InstanceEntry[], failed: readonly InstanceEntry[]): Entry[] {
+  return [...members.map((member) => entry(catalog, member)), ...failed.map((member) => failedEntry(catalog, member))];
 }
 
 /** Filters apply to the instances, as `catalog/service` shows them. */
@@ -350,8 +339,9 @@ function recordedNodes(catalog: Catalog, query: CatalogQuery): readonly CatalogN
 }
 
 function onNode(catalog: Catalog, name: string) {
-  const wanted = name.toLowerCase();
-  const entries = sorted(entriesWith(catalog, (instance) => shownNodeOf(instance).toLowerCase() === wanted));
+  const isShown = ({ instance }: InstanceEntry): boolean => shownNodeOf(instance).toLowerCase() === name.toLowerCase();
+  const [members, dropped] = [catalog.membersOn(name), catalog.failed.instancesOn(name)];
+  const entries = sorted(entriesFrom(catalog, members.filter(isShown), dropped.filter(isShown)));
   const failed = catalog.failed.node(name);
   const node: CatalogNode | undefined = catalog.node(name) ?? (failed && { ...failed, isFailed: true });
   return { node: node ?? entries[0]?.node, entries };
@@ -419,10 +409,12 @@ function checksOfNode({ member: { instance }, node }: Entry): readonly CatalogCh
 
 /** The checks of nodes and instances that have this status; `any` stands for all. */
 function checksIn(catalog: Catalog, state: string, query: CatalogQuery): readonly CatalogCheck[] {
-  const nodes = new Map(recordedNodes(catalog, query).map((node) => [node.name, node]));
+  const candidates = candidatesFor(catalog, state);
+  const listed = [...candidates.nodes, ...failedNodes(catalog)].filter((node) => hasMeta(node, query));
+  const nodes = new Map(listed.map((node) => [node.name, node]));
   const checks: CatalogCheck[] = [];
   const hasState = ({ Status }: CatalogCheck): boolean => state === 'any' || Status === state;
-  for (const { member, node } of entriesWith(catalog, (instance) => mayHaveCheckIn(instance, state))) {
+  for (const { member, node } of entriesFrom(catalog, candidates.members, catalog.failed.instances())) {
     if (!hasMeta(node, query)) continue;
     // A node without a record is passing, and has no other checks.
     if (member.instance.node !== '' && !nodes.has(node.name)) nodes.set(node.name, node);
@@ -432,10 +424,17 @@ function checksIn(catalog: Catalog, state: string, query: CatalogQuery): readonl
   return inOrder(checks.filter(hasState));
 }
 
-/** Nearly all instances are passing, and most clients look for the others. */
-function mayHaveCheckIn({ checks, status }: Instance, state: string): boolean {
-  if (state === 'any' || state === 'passing') return true;
-  return status !== 'passing' || checks.some((check) => check.status !== 'passing');
+/** The registered instances and nodes that may have a check in this state. */
+function candidatesFor(catalog: Catalog, state: string) {
+  if (state === 'any' || state === 'passing') {
+    const members = [...catalog.services()].flatMap((service) => [...service.whole().members()]);
+    return { members, nodes: [...catalog.nodes()] };
+  }
+  const ailing = [...catalog.ailing()];
+  return {
+    members: ailing.flatMap((it) => (it.kind === 'instance' ? it.member : [])),
+    nodes: ailing.flatMap((it) => (it.kind === 'node' && catalog.node(it.node.name)) || []),
+  };
 }
 
 /** By node, then by id, which other programs than our agent may use for several services. */

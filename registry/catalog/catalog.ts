@@ -19,7 +19,7 @@ import type { HostNames } from './host-names.ts';
 import type { FullStore } from './may-be-held.ts';
 import { OwnChecks } from './own-checks.ts';
 import { RoutingTable } from './routing-table.ts';
-import type { Versioned } from './selection.ts';
+import type { InstanceEntry, Versioned } from './selection.ts';
 import type { ServiceEntry } from './service-entry.ts';
 import { SilentInstances } from './silent-instances.ts';
 import { type CatalogEntry, type RecordedNode, StoredEntries, type UnreadableEntry } from './stored-entries.ts';
@@ -116,6 +116,16 @@ export class Catalog implements Versioned {
   /** The records of the instances that Consul's clients see on this node. */
   instancesOn(node: string): readonly Instance[] {
     return this.#entries.instancesOn(node);
+  }
+
+  /** The instances that run on this node, or that Consul's clients see there. Its name may be in any case. */
+  membersOn(node: string): readonly InstanceEntry[] {
+    return this.#entries.membersOn(node);
+  }
+
+  /** The instances and nodes that have a check which does not pass. */
+  ailing(): Iterable<Occupant> {
+    return this.#entries.ailing;
   }
 
   /** The index of the latest change of this service, deletions included. */

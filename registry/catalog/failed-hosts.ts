@@ -56,10 +56,18 @@ export class FailedHosts {
 
   /** The failed instances of one service, or of all. */
   instances(label?: string): readonly InstanceEntry[] {
-    const { entries } = this.#options;
     const groups = label === undefined ? [...this.#byLabel.values()] : [this.#byLabel.get(label) ?? []];
-    return groups
-      .flatMap((group) => [...group])
+    return this.#shown(groups.flatMap((group) => [...group]));
+  }
+
+  /** The name of the node may be in any case. */
+  instancesOn(node: string): readonly InstanceEntry[] {
+    return this.#shown([...(this.#byNode.get(node.toLowerCase()) ?? [])]);
+  }
+
+  #shown(failed: readonly FailedInstance[]): readonly InstanceEntry[] {
+    const { entries } = this.#options;
+    return failed
       .filter(({ key, node }) => entries.registered(key) === undefined && entries.nodes.named(node) === undefined)
       .map(({ entry }) => entry);
   }

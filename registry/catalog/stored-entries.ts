@@ -77,6 +77,8 @@ export class StoredEntries {
   readonly services = new Map<string, ServiceEntry>();
   readonly nodes = new NodeIndex<RecordedNode>();
   readonly unreadable = new Map<string, UnreadableEntry>();
+  /** The instances and nodes that have a check which does not pass. Nearly all pass, and most clients look for these. */
+  readonly ailing = new Set<Occupant>();
   readonly hostNames = new HostNames();
   readonly departures = new Departures();
   readonly changes: CatalogChanges;
@@ -203,6 +205,11 @@ export class StoredEntries {
     return this.#keysOn(node).map((key) => this.registered(key)!);
   }
 
+  /** The same as clients see them. */
+  membersOn(node: string): readonly InstanceEntry[] {
+    return this.#keysOn(node).map((key) => (this.#entries.get(key) as StoredInstance).member);
+  }
+
   /** What overrides these instances has changed. */
   amendAgain(target: Amended, revision: number): void {
     for (const key of this.#keysOf(target)) {
@@ -322,12 +329,18 @@ export class StoredEntries {
     if (entry.kind === 'problem') return;
     if (by === 1) this.#addresses?.add(entry);
     else this.#addresses?.remove(entry);
+    if (by === -1) this.ailing.delete(entry);
+    else if (isAiling(entry.kind === 'node' ? entry.node : entry.member.instance)) this.ailing.add(entry);
     this.hostNames.count(entry.kind === 'node' ? entry.node.address : entry.member.instance.address, by);
     if (entry.kind === 'instance' && entry.registered.sourceNode !== undefined) this.#imports += by;
     if (entry.kind !== 'node') return;
     if (by === 1) this.nodes.add(entry.node);
     else this.nodes.remove(entry.node);
   }
+}
+
+function isAiling({ checks = [], status = 'passing' }: Partial<Pick<Instance, 'checks' | 'status'>>): boolean {
+  return status !== 'passing' || checks.some((check) => check.status !== 'passing');
 }
 
 function* catalogEntries(
