@@ -11,7 +11,7 @@ import { entriesOf } from '../../registry/records/intentions/intention-change.ts
 import { dayMs } from '../../registry/records/lifetimes.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { everyService } from '../../registry/records/routing/routing-keys.ts';
-import { chainProblem } from '../../registry/records/routing/service-alias.ts';
+import { chainProblem, labelsOf } from '../../registry/records/routing/service-alias.ts';
 import { splitText } from '../../registry/records/routing/split.ts';
 import { byService, emptiedServices, withFallbackMark } from '../../registry/resolve/split-parts.ts';
 import { splitRefusals, splitWarnings } from '../../registry/resolve/split-review.ts';
@@ -72,6 +72,7 @@ export async function checkPlans(session: Session, plans: readonly ServicePlan[]
 
 function checkAliases(plans: readonly ServicePlan[], instances: Instances): Objection[] {
   const aliases = new Map(plans.flatMap(({ after, service }) => (after.alias ? [[service, after.alias.service]] : [])));
+  const targets = labelsOf(aliases.values());
   const enforced = new Set(plans.flatMap(({ after, service }) => (after.intention?.mode === 'enforce' ? service : [])));
   return plans.flatMap((plan) => {
     const [alias, service, place] = [plan.service, plan.after.alias?.service, placeIn(plan, 'alias-of')];
@@ -80,7 +81,10 @@ function checkAliases(plans: readonly ServicePlan[], instances: Instances): Obje
     const stranded = strandedText({ alias, before: plan.stored.records.alias?.service, after: service }, instances);
     if (service === undefined)
       return at(place, 'warning', stranded ? [`this removes an alias that works: ${stranded}`] : []);
-    const [chain, hidden] = [chainProblem(aliases, { alias, service }), hiddenText(alias, instances.get(alias) ?? [])];
+    const [chain, hidden] = [
+      chainProblem(aliases, { alias, service }, targets),
+      hiddenText(alias, instances.get(alias) ?? []),
+    ];
     const isEmpty = !instances.has(labelOfService(service));
     return [
       ...at(place, 'error', chain === undefined ? [] : [chain]),

@@ -4,7 +4,7 @@ import { shellWord } from '../../common/shell-word.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { policyName } from '../../registry/records/routing/routing-keys.ts';
-import { type Aliases, chainProblem } from '../../registry/records/routing/service-alias.ts';
+import { type Aliases, chainProblem, labelsOf } from '../../registry/records/routing/service-alias.ts';
 import { rulesRecords } from '../../registry/records/routing/service-rules.ts';
 import { type Split, splitText } from '../../registry/records/routing/split.ts';
 import { byService, emptiedServices } from '../../registry/resolve/split-parts.ts';
@@ -36,9 +36,9 @@ export async function rulesFindings(session: Session, instances: readonly Instan
 
 function aliasFindings(aliases: Aliases, instances: readonly Instance[]): Finding[] {
   if (aliases.size === 0) return [];
-  const own = byService(instances);
+  const [own, targets] = [byService(instances), labelsOf(aliases.values())];
   const findings = [...aliases].flatMap(([alias, service]) => {
-    const text = chainProblem(aliases, { alias, service }) ?? hiddenText(alias, own.get(alias) ?? []);
+    const text = chainProblem(aliases, { alias, service }, targets) ?? hiddenText(alias, own.get(alias) ?? []);
     const remove = `run "rollcall service alias remove ${shellWord(alias)}"`;
     if (text !== undefined) return warning('aliases', text, `let only ${service} have instances, or ${remove}`);
     if (own.has(labelOfService(service))) return [];

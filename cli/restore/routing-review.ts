@@ -3,7 +3,7 @@
 
 import { printableLine } from '../../common/printable-text.ts';
 import { everyService } from '../../registry/records/routing/routing-keys.ts';
-import { aliasRecords, chainProblem } from '../../registry/records/routing/service-alias.ts';
+import { aliasRecords, chainProblem, labelsOf } from '../../registry/records/routing/service-alias.ts';
 import { rulesRecords } from '../../registry/records/routing/service-rules.ts';
 import { type Split, splitText } from '../../registry/records/routing/split.ts';
 import { emptiedServices } from '../../registry/resolve/split-parts.ts';
@@ -67,13 +67,16 @@ async function aliasHarms(session: Session, changes: Changes): Promise<Harm[]> {
   if (changes.size === 0) return [];
   const instances = await readInstances(session);
   const aliases = new Map((await readRoutingIfAllowed(session)).table.aliases);
+  const restored = [...changes.values()].flatMap((value) => aliasRecords.parse(value)?.service ?? []);
+  const targets = labelsOf([...aliases.values(), ...restored]);
   const harms: Harm[] = [];
   // Deletions come first, so a chain is one that would stay.
   for (const [key, value] of changes) {
     const [alias, service] = [aliasRecords.nameOf(key), aliasRecords.parse(value)?.service];
     const cause =
       strandedText({ alias, before: aliases.get(alias), after: service }, instances) ??
-      (service && (hiddenText(alias, instances.get(alias) ?? []) ?? chainProblem(aliases, { alias, service })));
+      (service &&
+        (hiddenText(alias, instances.get(alias) ?? []) ?? chainProblem(aliases, { alias, service }, targets)));
     if (cause) harms.push([key, `the alias ${alias} is left as it is, because ${cause}`]);
     else if (service === undefined) aliases.delete(alias);
     else aliases.set(alias, service);

@@ -35,14 +35,21 @@ export function unaliased(aliases: Aliases, name: string): string {
 export function chainProblem(
   aliases: Aliases,
   { alias, service }: ServiceAlias & { readonly alias: string },
+  targets = labelsOf(aliases.values()),
 ): string | undefined {
   const [from, to] = [labelOfService(alias), labelOfService(service)];
   if (from === to) return `${alias} cannot be an alias of itself`;
   if (aliases.has(to)) return `${service} is an alias of ${aliases.get(to)}, and an alias cannot lead to another one`;
+  if (!targets.has(from)) return undefined;
   const earlier = [...aliases].flatMap(([name, target]) => (labelOfService(target) === from ? name : []));
   return earlier.length === 0
     ? undefined
     : `${alias} has the alias ${earlier.join(', ')}; point that to ${service} first`;
+}
+
+/** For many calls of `chainProblem`. Further names than those to which aliases lead do no harm. */
+export function labelsOf(services: Iterable<string>): ReadonlySet<string> {
+  return new Set(Array.from(services, (service) => labelOfService(service)));
 }
 
 /** `leads to cart (was shop)`. Empty if both mean the same. */
