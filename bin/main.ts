@@ -3,6 +3,7 @@
 
 import { readFileSync } from 'node:fs';
 import { moduleBeside } from '../common/runtime/module-beside.ts';
+import { cacheCode } from './code-cache.ts';
 import { mayHaveFlagsFirst, moduleOf } from './commands.ts';
 import { installFatalHandlers, writeOutput } from './process-shell.ts';
 import { rawArguments } from './raw-arguments.ts';
@@ -24,8 +25,11 @@ const load = (source: `${string}.ts`) => import(moduleBeside(import.meta.url, so
 const typed = rawArguments(process.argv.slice(2));
 const argv = withHelpFlag(mayHaveFlagsFirst(typed) ? (await load('command-first.ts')).withCommandFirst(typed) : typed);
 const help = renderedHelp(argv);
-if (help === undefined) await (await load(moduleOf(argv))).main(argv);
-else {
+if (help === undefined) {
+  const module = moduleOf(argv);
+  if (module === 'client.ts') cacheCode(process.env);
+  await (await load(module)).main(argv);
+} else {
   installFatalHandlers('rollcall', { serves: false });
   writeOutput(help);
 }

@@ -1,6 +1,7 @@
 // Requests to the HTTP API of a Consul. Nothing is retried here.
 
-import { ConnectionPool, fetchText } from '../http/send-request.ts';
+import type { Agent } from 'node:http';
+import { connectionPool, fetchText } from '../http/send-request.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { productVersion } from '../version.ts';
 import { parseExactJson } from '../wire/api/exact-json.ts';
@@ -17,12 +18,12 @@ const waitSlack = 17 / 16;
 export class ConsulClient implements ConsulApi {
   readonly #access: ConsulAccess;
   readonly #clock: Clock;
-  readonly #pool: ConnectionPool;
+  readonly #pool: Agent;
 
   constructor(access: ConsulAccess, clock: Clock) {
     this.#access = access;
     this.#clock = clock;
-    this.#pool = new ConnectionPool(access, connectionsMax);
+    this.#pool = connectionPool(access, connectionsMax);
   }
 
   async request({ after, body, isExact = false, method = 'GET', path, signal }: ConsulRequest): Promise<ConsulAnswer> {

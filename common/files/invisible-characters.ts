@@ -5,10 +5,11 @@ import { FileProblem } from './file-problem.ts';
 
 const invisible = /(?![ \t\n\r])[\p{Cc}\p{Cf}\p{Z}\p{Default_Ignorable_Code_Point}\u2800]/gu;
 /** Of all formats. A quote that is not closed ends with its line. */
-const quotedOrComment = /"(?:[^"\\\n]|\\.?)*"?|'[^'\n]*'?|(?<![^\s])(?:(?:#|\/\/).*|\/\*[\s\S]{0,2000}?\*\/)|^;.*/gm;
+const quotedOrComment =
+  /"(?:[^"\\\n]|\\.?)*"?|'[^'\n]*'?|(?<![^\s])(?:(?:#|\/\/).*|\/\*(?:[^*]|\*(?!\/))*(?:\*\/)?)|^;.*/gm;
 /** A whole value between typographic quotes, which a word processor has put in the place of plain ones. */
 const typographic =
-  /[:=[{,-] ?[\u2018\u201a\u201c\u201e][^\n\u2018\u2019\u201a\u201c\u201d\u201e]{0,200}[\u2019\u2018\u201d\u201c] ?(?:[,\]}:]|$)/;
+  /[:=[{,-] ?[\u2018\u201a\u201c\u201e][^\n\u2018\u2019\u201a\u201c\u201d\u201e]*[\u2019\u2018\u201d\u201c] ?(?:[,\]}:]|$)/;
 
 /** `a no-break space (U+00A0)` for the first such character; undefined if there is none. */
 export function invisibleName(text: string): string | undefined {
@@ -26,8 +27,6 @@ export function invisibleName(text: string): string | undefined {
 /** Comments may have any, and quoted text any space. After a letter that is not ASCII, one may be a part of a word or an emoji. */
 export function refuseInvisible(text: string): void {
   if (!/[^\t\n -~]/.test(text)) return;
-  const harmless = (part: string): string =>
-    /^["']/.test(part) ? part.replace(/[\p{Z}\u2018-\u201e]/gu, ' ') : part.replace(/[^\n]/g, ' ');
   for (const [index, content] of text.replace(quotedOrComment, harmless).split('\n').entries()) {
     if (typographic.test(content.trimEnd()))
       throw new FileProblem('has a value in typographic quotes; type plain ones instead, or around them', index + 1);
@@ -38,4 +37,10 @@ export function refuseInvisible(text: string): void {
       throw new FileProblem(`has ${invisibleName(character)} in column ${at + 1}; ${advice}`, index + 1);
     }
   }
+}
+
+/** A quoted text or a comment without what it may have. A `/*` that is never closed is a pattern of file names. */
+function harmless(part: string): string {
+  if (/^["']/.test(part)) return part.replace(/[\p{Z}\u2018-\u201e]/gu, ' ');
+  return part.startsWith('/*') && !part.endsWith('*/') ? part : part.replace(/[^\n]/g, ' ');
 }

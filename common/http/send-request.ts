@@ -38,7 +38,7 @@ export interface OutgoingRequest extends HttpServer {
   readonly bodyMs?: number;
   readonly signal?: AbortSignal | undefined;
   /** Default: a connection of its own. */
-  readonly pool?: ConnectionPool;
+  readonly pool?: Agent;
   /** Called once a connection of its own is open. Nothing can have reached the server before that. */
   readonly onConnected?: (socket: Socket) => void;
   readonly clock?: Clock;
@@ -58,17 +58,10 @@ export interface HttpResponse {
 }
 
 /** Keeps connections to one server open between requests. */
-export class ConnectionPool extends Agent {
-  readonly #server: HttpServer;
-
-  constructor(server: HttpServer, connectionsMax: number) {
-    super({ keepAlive: true, maxSockets: connectionsMax });
-    this.#server = server;
-  }
-
-  override createConnection(): Socket {
-    return open(this.#server);
-  }
+export function connectionPool(server: HttpServer, connectionsMax: number): Agent {
+  const pool = new Agent({ keepAlive: true, maxSockets: connectionsMax });
+  pool.createConnection = () => open(server);
+  return pool;
 }
 
 /** Resolves when the head of the response has arrived, whatever its status. */

@@ -33,7 +33,7 @@ test('a route that a host could not open is an error before it starts', (t) => {
 
 test('an environment file that systemd would misread is named', (t) => {
   const said = (env) => validate(t, { env }, '--role=host', '--env-file=env').lines[0];
-  t.regex(said('\ufeffROLLCALL_HOST_LEASE_TTL=30s\n'), /^env: error: has a byte order mark/);
+  t.regex(said('\ufeffROLLCALL_HOST_LEASE_TTL=30s\n'), /^env: has a byte order mark/);
   t.regex(said('ROLLCALL_HOST_DATA_DIR="/var/li'), /^env:1: warning: a quote is not closed/);
 });
 
