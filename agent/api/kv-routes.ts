@@ -4,7 +4,8 @@ import type { Context } from 'koa';
 import { type Need, toRead, toWrite } from '../../access/acl/rights.ts';
 import { keyLabel, reads, writes } from '../../access/acl/route-needs.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
-import type { ReadOptions } from '../../registry/kv/kv-reads.ts';
+import { jsonList } from '../../common/runtime/json-list.ts';
+import { levelOf, type ReadOptions } from '../../registry/kv/kv-reads.ts';
 import type { KvOperation, KvVerb } from '../../registry/kv/run-operations.ts';
 import type { KvEntry } from '../../registry/records/kv/kv-entry.ts';
 import { dataKey } from '../../registry/records/kv/kv-records.ts';
@@ -15,7 +16,7 @@ import { callerOf } from '../requests/caller.ts';
 import { cleanPathOrRedirect } from '../requests/clean-path.ts';
 import { readBody } from '../requests/json-body.ts';
 import { answerJson, askedKv, clientSignal, type KvRoutesOptions, setIndex } from '../requests/kv-answers.ts';
-import { consulEntry, formatExactJson, keyText } from '../requests/kv-shapes.ts';
+import { consulEntry, keyText } from '../requests/kv-shapes.ts';
 import { KvWaits, ofEntries } from '../requests/kv-waits.ts';
 import { first, readQuery } from '../requests/read-query.ts';
 
@@ -32,8 +33,10 @@ export function addKvRoutes(router: Routes, { kv, polls, bodies }: KvRoutesOptio
     const isTree = keys !== undefined || recurse !== undefined;
     if (!isTree) requireKey(key);
     const read = (reading: ReadOptions): Promise<KvEntries> => {
-      if (keys !== undefined) return kv.store.names(key, reading);
-      return isTree ? kv.store.tree(key, reading) : kv.store.key(key, reading);
+      if (keys === undefined) return isTree ? kv.store.tree(key, reading) : kv.store.key(key, reading);
+      // A folder is listed if the client may see any of its keys.
+      const seesAll = callerOf(context).access.lack({ ...toRead('key', keyLabel(key)), isTree: true }) === undefined;
+      return kv.store.names(key, reading, seesAll ? separatorIn(context) : '');
     };
     // A single key is shown or refused. Its index stays its `ModifyIndex`, because clients pass it to `?cas`.
     const asked = { key: dataKey(key), isTree, isFiltered: isTree, read, ...ofEntries };
@@ -113,7 +116,7 @@ function answerEntries(context: Context, { entries }: KvEntries, isSingle: boole
 const texts = new WeakMap<KvEntries['entries'], Buffer>();
 
 function sharedText(entries: KvEntries['entries']): Buffer {
-  return texts.getOrInsertComputed(entries, () => Buffer.from(formatExactJson(entries.map(toConsul))));
+  return texts.getOrInsertComputed(entries, () => jsonList(entries, toConsul));
 }
 
 function toConsul(entry: KvEntry): Record<string, unknown> {
@@ -129,14 +132,12 @@ function answerNames(context: Context, prefix: string, { entries }: KvEntries): 
     answerNothing(context);
     return;
   }
-  // Consul also accepts the spelling of its first releases.
-  const given = first(context.query.separator) ?? first(context.query.seperator) ?? '';
-  const separator = Buffer.from(given).toString('latin1');
-  const names = entries.map(({ key }) => {
-    const at = separator === '' ? -1 : key.indexOf(separator, prefix.length);
-    return at === -1 ? key : key.slice(0, at + separator.length);
-  });
-  answerJson(context, [...new Set(names)].map(keyText));
+  answerJson(context, levelOf(entries, prefix, separatorIn(context)).map(keyText));
+}
+
+/** In latin1. Consul also accepts the spelling of its first releases. */
+function separatorIn({ query }: Context): string {
+  return Buffer.from(first(query.separator) ?? first(query.seperator) ?? '').toString('latin1');
 }
 
 /** 404 without a body. */

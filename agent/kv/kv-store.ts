@@ -15,7 +15,7 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { noParts, remove } from '../../common/wire/api/txn.ts';
 import { type Change, changeRequest, partsMax, stateAtWrite } from '../../registry/kv/change-request.ts';
 import { type ChangeBasis, KeepingWrites } from '../../registry/kv/keeping-writes.ts';
-import { entryOf, type ReadOptions, type Rows, readKeys, readTree } from '../../registry/kv/kv-reads.ts';
+import { entryOf, type ReadOptions, type Rows, readEntryTree, readKeys, readTree } from '../../registry/kv/kv-reads.ts';
 import {
   isReadOperation,
   isTree,
@@ -91,21 +91,25 @@ export class KvStore {
 
   /** By default, with every write that was acknowledged before. Keys are in latin1. */
   key(key: string, reading: ReadOptions = {}): Promise<KvEntries> {
-    const read = (shared: ReadOptions): Promise<Rows> => readKeys(this.#options.service, [dataKey(key)], shared);
+    const read = async (shared: ReadOptions): Promise<Rows<KvEntry>> => {
+      const { revision, rows } = await readKeys(this.#options.service, [dataKey(key)], shared);
+      return { revision, rows: rows.map(entryOf) };
+    };
     return this.#shared(`key ${key}`, reading, (shared) => this.#settled(read, shared));
   }
 
   /** Ordered by key. Rejects with a TreeTooLargeError. */
   tree(prefix: string, reading: ReadOptions = {}): Promise<KvEntries> {
-    const read = (shared: ReadOptions): Promise<Rows> => readTree(this.#options.service, dataKey(prefix), shared);
+    const read = (shared: ReadOptions): Promise<Rows<KvEntry>> => readEntryTree(this.#options.service, prefix, shared);
     return this.#shared(`tree ${prefix}`, reading, (shared) => this.#settled(read, shared));
   }
 
-  /** Like `tree`, without values, flags and locks. */
-  names(prefix: string, reading: ReadOptions = {}): Promise<KvEntries> {
-    return this.#shared(`names ${prefix}`, reading, async (shared) => {
-      const { rows, revision } = await readTree(this.#options.service, dataKey(prefix), { ...shared, keysOnly: true });
-      return { entries: rows.map(entryOf), revision };
+  /** Like `tree`, without values, flags and locks. With a separator, it may leave out keys within folders. */
+  names(prefix: string, reading: ReadOptions = {}, separator = ''): Promise<KvEntries> {
+    return this.#shared(`names ${JSON.stringify(separator)} ${prefix}`, reading, async (shared) => {
+      const options = { ...shared, keysOnly: true, separator };
+      const { rows, revision } = await readEntryTree(this.#options.service, prefix, options);
+      return { entries: rows, revision };
     });
   }
 
@@ -237,10 +241,10 @@ export class KvStore {
   }
 
   /** Reads until no key is locked by a session that has ended. */
-  async #settled(read: (reading: ReadOptions) => Promise<Rows>, reading: ReadOptions): Promise<KvEntries> {
+  async #settled(read: (reading: ReadOptions) => Promise<Rows<KvEntry>>, reading: ReadOptions): Promise<KvEntries> {
     for (let reads = 0; reads < readsMax; reads++) {
       const { rows, revision } = await read(reading);
-      const settled = await this.#withoutEnded(rows.map(entryOf), reading);
+      const settled = await this.#withoutEnded(rows, reading);
       if (settled !== undefined) return { ...settled, revision };
     }
     throw new Error(endingLocks);
@@ -256,7 +260,7 @@ export class KvStore {
     operations: readonly KvOperation[] = [],
   ): Promise<Omit<KvEntries, 'revision'> | undefined> {
     const { endedLocks, onSession, service } = this.#options;
-    const wanted = new Set(entries.flatMap(({ holder }) => (holder === undefined ? [] : sessionKey(holder.session))));
+    const wanted = new Set(entries.filter(({ holder }) => holder).map(({ holder }) => sessionKey(holder!.session)));
     if (wanted.size === 0) return { entries };
     const { revision, rows } = await readKeys(service, [...wanted], reading);
     for (const row of rows) onSession(readSession(row), revision);

@@ -11,7 +11,6 @@ import { KvLimitError } from '../kv/kv-store.ts';
 import { TooManySessionsError } from '../kv/session-limit.ts';
 import type { AcceptedAge } from '../kv/stale-reads.ts';
 import { asRefusal, Refusal } from '../refusal.ts';
-import { formatExactJson } from './kv-shapes.ts';
 import type { CatalogPolls } from './long-polls.ts';
 import { contactHeaders } from './read-age.ts';
 import { readQuery } from './read-query.ts';
@@ -43,7 +42,7 @@ export function setIndex(context: Context, index: number, ageMs = 0, hasLeader =
 
 export function answerJson(context: Context, value: unknown): void {
   context.type = 'application/json';
-  context.body = formatExactJson(value, context.query.pretty === undefined ? 0 : 4);
+  context.body = JSON.stringify(value, undefined, context.query.pretty === undefined ? 0 : 4);
 }
 
 /** Asks the cluster; its errors become refusals. */

@@ -3,6 +3,7 @@
 import * as v from 'valibot';
 import { parseJson } from '../../common/runtime/json-in.ts';
 import { apiEntries, entryTarget, type ShownEntry } from '../../registry/kv/api-entries.ts';
+import type { TreeOptions } from '../../registry/kv/kv-reads.ts';
 import type { KvOperation } from '../../registry/kv/run-operations.ts';
 import type { LocalAgent } from '../local-agent.ts';
 import type { Session } from '../session.ts';
@@ -19,8 +20,15 @@ export async function agentEntries({ agent, session }: Agent, keys: readonly str
 }
 
 /** Says on stderr if ACLs may have left keys out. */
-export async function agentTree({ agent, session }: Agent, prefix: string, keysOnly: boolean): Promise<ShownEntry[]> {
-  const target = entryTarget(prefix, keysOnly ? { keys: '' } : { recurse: '' });
+export async function agentTree(
+  { agent, session }: Agent,
+  prefix: string,
+  { keysOnly, separator = '' }: TreeOptions,
+): Promise<ShownEntry[]> {
+  const target = entryTarget(
+    prefix,
+    keysOnly ? { keys: '', separator: Buffer.from(separator, 'latin1').toString() } : { recurse: '' },
+  );
   const { isFiltered, text } = await agent.request({ target, timeoutMs: session.call().timeoutMs });
   if (isFiltered) session.out.complain('Note: ACLs are enforced, so this has only the keys that your token may read');
   else if (!agent.hasToken && (await agent.facts(session.call())).hidesKeys) {

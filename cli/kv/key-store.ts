@@ -13,7 +13,7 @@ import { isRefusedWrite } from '../../registry/kv/keep-values.ts';
 import { KeepingWrites } from '../../registry/kv/keeping-writes.ts';
 import type { KeyAccess } from '../../registry/kv/key-access.ts';
 import { recordOperations } from '../../registry/kv/key-edits.ts';
-import { entryOf, type Rows, readKeys, readTree } from '../../registry/kv/kv-reads.ts';
+import { entryOf, type Rows, readKeys, readTree, type TreeOptions } from '../../registry/kv/kv-reads.ts';
 import { type KvOperation, type KvOutcome, runOperations } from '../../registry/kv/run-operations.ts';
 import type { KvEntry } from '../../registry/records/kv/kv-entry.ts';
 import { dataKey, keyBytes } from '../../registry/records/kv/kv-records.ts';
@@ -46,10 +46,10 @@ export function readEntries(session: Session, keys: readonly string[]): Promise<
   return withRole(keys, readKeys(session.client, keys.map(dataKey)).then(entriesOf));
 }
 
-export function readPrefix(session: Session, prefix: string, { keysOnly = false } = {}): Promise<ShownEntry[]> {
+export function readPrefix(session: Session, prefix: string, options: TreeOptions = {}): Promise<ShownEntry[]> {
   const { agent } = session;
-  if (agent !== undefined) return agentTree({ agent, session }, reachable(prefix), keysOnly);
-  return withRole([prefix], readTree(session.client, dataKey(prefix), { keysOnly }).then(entriesOf));
+  if (agent !== undefined) return agentTree({ agent, session }, reachable(prefix), options);
+  return withRole([prefix], readTree(session.client, dataKey(prefix), options).then(entriesOf));
 }
 
 /** Resolves with false if the condition of an operation does not hold. In the cluster, all are one transaction. */

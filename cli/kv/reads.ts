@@ -3,6 +3,7 @@
 import { isUtf8 } from 'node:buffer';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { ShownEntry } from '../../registry/kv/api-entries.ts';
+import { levelOf } from '../../registry/kv/kv-reads.ts';
 import { keyBytes } from '../../registry/records/kv/kv-records.ts';
 import { failure } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
@@ -56,11 +57,7 @@ export const kvList: Verb = defineVerb({
 
 async function listKeys(session: Session, prefix: string, separator: string): Promise<number> {
   const mark = Buffer.from(separator).toString('latin1');
-  const cut = ({ key }: ShownEntry): string => {
-    const at = mark === '' ? -1 : key.indexOf(mark, prefix.length);
-    return at < 0 ? key : key.slice(0, at + mark.length);
-  };
-  const names = [...new Set((await readPrefix(session, prefix, { keysOnly: true })).map(cut))];
+  const names = levelOf(await readPrefix(session, prefix, { keysOnly: true, separator: mark }), prefix, mark);
   printKv(session, {
     json: () => JSON.stringify(names.map(keyText)),
     text: () => names.map((it) => `${shownKey(session, it)}\n`).join(''),

@@ -26,6 +26,18 @@ export function outgoingCall(options: OutgoingCallOptions = {}): OutgoingCall {
   return new LocalCall(options);
 }
 
+/** The same call, for the same user, with more metadata. */
+export function withMetadata(call: Call, more: Call['metadata']): Call {
+  return {
+    ...call,
+    metadata: new Map([...call.metadata, ...more]),
+    get cancelled() {
+      return call.cancelled;
+    },
+    onCancel: (listener) => call.onCancel(listener),
+  };
+}
+
 class LocalCall implements OutgoingCall {
   readonly metadata: ReadonlyMap<string, string>;
   readonly timeoutMs: number | undefined;

@@ -31,6 +31,7 @@ export async function readLevel(
   const scan = { prefix, after, rights: { sees, maySeeBelow } };
   const rest = await scanKeys(access, scan, {
     keysPerCall: 100,
+    folding: { from: prefix.length + 1, separator: '/' },
     isFull: () => entries.length === entriesMax,
     visit({ key }) {
       // `/rollcall/nodes/host-a` below nothing is in the folder `/rollcall/`.

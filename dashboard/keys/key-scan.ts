@@ -1,7 +1,9 @@
 // Walks over the keys below a prefix that a client sees, at one revision and in a limited number of
 // calls. The visitor decides where a part ends, and gets no hidden key, so no cursor names one.
 
+import { withMetadata } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import { type Folding, foldingMetadata } from '../../common/wire/api/folded-range.ts';
 import { type KeyValue, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
 import type { KeyAccess } from '../../registry/kv/key-access.ts';
@@ -22,6 +24,8 @@ export interface Scan {
 export interface Visitor {
   readonly keysPerCall: number;
   readonly needsValues?: boolean;
+  /** The visitor skips each of these folders. */
+  readonly folding?: Folding;
   /** Whether the next key belongs to another part. */
   isFull(): boolean;
   /** May return a folder, whose other keys are then skipped. */
@@ -32,7 +36,7 @@ export interface Visitor {
 export async function scanKeys(
   access: KeyAccess,
   scan: Scan,
-  { isFull, keysPerCall, needsValues = false, visit }: Visitor,
+  { folding, isFull, keysPerCall, needsValues = false, visit }: Visitor,
 ): Promise<{ readonly next?: string }> {
   const { key: first, rangeEnd } = prefixRange(scan.prefix);
   // Never before the prefix: the client may not be allowed to see more.
@@ -41,13 +45,20 @@ export async function scanKeys(
   // Unlike `from`, it never follows from the name of a hidden key.
   let next = from;
   let revision = 0;
+  // It ends at the first hidden key, whose folder may have others that the client sees.
+  let metadata = folding && foldingMetadata(folding);
   for (let calls = 0; calls < callsMax; calls++) {
     const isHidden = from !== next;
     const keysOnly = isHidden || !needsValues;
     const limit = isHidden ? hiddenKeysPerCall : keysPerCall;
     const request = RangeRequest.create({ key: from, rangeEnd, keysOnly, limit, revision });
-    const { header, kvs, more } = await access.service.range(request, access.call());
+    const call = metadata === undefined ? access.call() : withMetadata(access.call(), metadata);
+    const { header, kvs, more } = await access.service.range(request, call);
     revision ||= header?.revision ?? 0;
+    if (metadata !== undefined && !kvs.every(({ key }) => scan.rights.sees(key))) {
+      metadata = undefined;
+      continue;
+    }
     const unread = needsValues && keysOnly ? kvs.find(({ key }) => scan.rights.sees(key)) : undefined;
     if (unread !== undefined) {
       from = next = unread.key;

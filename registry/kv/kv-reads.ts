@@ -3,7 +3,8 @@
 
 import { type OutgoingCall, outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import type { MaybePromise } from '../../common/wire/api/call.ts';
+import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
+import { folderOf, foldingMetadata } from '../../common/wire/api/folded-range.ts';
 import {
   type KeyValue,
   RangeRequest,
@@ -13,7 +14,7 @@ import {
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get } from '../../common/wire/api/txn.ts';
 import { type KvEntry, readStoredValue } from '../records/kv/kv-entry.ts';
-import { kvRecords } from '../records/kv/kv-records.ts';
+import { dataKey, kvRecords } from '../records/kv/kv-records.ts';
 
 export const callTimeoutMs = 5000;
 /** Options for a write that may go to a second member if the first does not answer. */
@@ -21,7 +22,8 @@ export const repeatableCall = { timeoutMs: callTimeoutMs, isRepeatable: true } a
 /** etcd's default --max-txn-ops is 128. */
 const keysPerCall = 100;
 const firstPageKeys = 64;
-const pageKeysMax = 10_000;
+/** A core node sends so many straight from its index, and their objects here die young. */
+const pageKeysMax = 1_000;
 const pageOctets = 8 * 1024 * 1024;
 /** The size of all values and keys in one answer. */
 export const treeOctetsMax = 128 * 1024 * 1024;
@@ -35,8 +37,8 @@ export interface StoredRow {
   readonly lease: bigint;
 }
 
-export interface Rows {
-  readonly rows: readonly StoredRow[];
+export interface Rows<Row = StoredRow> {
+  readonly rows: readonly Row[];
   /** At which they were read. */
   readonly revision: number;
 }
@@ -75,31 +77,43 @@ export async function readKeys(
   return { rows, revision: at };
 }
 
-/**
- * Reads a prefix, ordered by key. Rejects with a TreeTooLargeError. With `keysOnly`, the values are
- * empty.
- */
-export async function readTree(
+export interface TreeOptions extends ReadOptions {
+  /** The values are empty. */
+  readonly keysOnly?: boolean;
+  readonly revision?: number;
+  /** With `keysOnly`: of the keys that have this after the prefix, only those that `foldingMetadata` names are needed. */
+  readonly separator?: string;
+}
+
+/** Reads a prefix, ordered by key. Rejects with a TreeTooLargeError. */
+export function readTree(service: Service, prefix: string, options: TreeOptions = {}): Promise<Rows> {
+  return readTreeAs(rowOf, service, prefix, options);
+}
+
+/** The same for a prefix of Consul's keys. */
+export function readEntryTree(service: Service, prefix: string, options: TreeOptions = {}): Promise<Rows<KvEntry>> {
+  return readTreeAs((kv) => entryOf(rowOf(kv)), service, dataKey(prefix), options);
+}
+
+async function readTreeAs<Row>(
+  convert: (kv: KeyValue) => Row,
   service: Service,
   prefix: string,
-  {
-    keysOnly = false,
-    revision = 0,
-    ...reading
-  }: ReadOptions & { readonly keysOnly?: boolean; readonly revision?: number } = {},
-): Promise<Rows> {
+  { keysOnly = false, revision = 0, separator = '', ...reading }: TreeOptions,
+): Promise<Rows<Row>> {
+  const metadata = separator === '' ? undefined : foldingMetadata({ from: prefix.length, separator });
   const { key, rangeEnd } = prefixRange(Buffer.from(prefix, 'latin1'));
-  const rows: StoredRow[] = [];
+  const rows: Row[] = [];
   let octets = 0;
   let at = revision;
   let from = key;
   let limit = keysOnly ? pageKeysMax : firstPageKeys;
   for (;;) {
     const request = RangeRequest.create({ key: from, rangeEnd, revision: at, limit, keysOnly });
-    const page = await range(service, request, reading);
+    const page = await range(service, request, reading, metadata);
     if (at === 0) at = page.header?.revision ?? 0;
     for (const kv of page.kvs) {
-      rows.push(rowOf(kv));
+      rows.push(convert(kv));
       octets += kv.key.length + kv.value.length;
     }
     const last = page.kvs.at(-1);
@@ -119,12 +133,10 @@ export async function countTree(service: Service, prefix: string): Promise<numbe
 }
 
 export function entryOf({ key, value, createRevision, modRevision }: StoredRow): KvEntry {
-  return {
-    key: kvRecords.nameOf(key),
-    ...readStoredValue(value),
-    createIndex: createRevision,
-    modifyIndex: modRevision,
-  };
+  const { flags, holder, lockIndex, value: content } = readStoredValue(value);
+  const name = kvRecords.nameOf(key);
+  // Written out, because spreading takes ten times as long, for each key of a tree.
+  return { key: name, value: content, flags, lockIndex, holder, createIndex: createRevision, modifyIndex: modRevision };
 }
 
 async function rangesAtOnce(
@@ -138,15 +150,24 @@ async function rangesAtOnce(
   return responses.map(({ responseRange }) => ({ ...responseRange!, header }));
 }
 
-async function range(service: Service, request: RangeRequest, reading: ReadOptions): Promise<RangeResponse> {
+async function range(
+  service: Service,
+  request: RangeRequest,
+  reading: ReadOptions,
+  metadata?: Call['metadata'],
+): Promise<RangeResponse> {
   // etcd's grpc-proxy answers a serializable range from a cache of any age, but no transaction.
   if (reading.isStale) return (await rangesAtOnce(service, [request], reading))[0]!;
-  return until(reading.signal, (call) => service.range(request, call));
+  return until(reading.signal, (call) => service.range(request, call), metadata);
 }
 
-async function until<T>(signal: AbortSignal | undefined, send: (call: OutgoingCall) => MaybePromise<T>): Promise<T> {
+async function until<T>(
+  signal: AbortSignal | undefined,
+  send: (call: OutgoingCall) => MaybePromise<T>,
+  metadata?: Call['metadata'],
+): Promise<T> {
   signal?.throwIfAborted();
-  const call = outgoingCall({ timeoutMs: callTimeoutMs });
+  const call = outgoingCall({ timeoutMs: callTimeoutMs, metadata });
   const cancel = (): void => call.cancel();
   signal?.addEventListener('abort', cancel);
   try {
@@ -156,6 +177,12 @@ async function until<T>(signal: AbortSignal | undefined, send: (call: OutgoingCa
   }
 }
 
-function rowOf({ key, ...rest }: KeyValue): StoredRow {
-  return { ...rest, key: key.toString('latin1') };
+function rowOf({ createRevision, key, lease, modRevision, value }: KeyValue): StoredRow {
+  return { key: key.toString('latin1'), value, createRevision, modRevision, lease };
+}
+
+/** The keys after `prefix`, each cut after its first `separator`, and once. */
+export function levelOf(entries: readonly Pick<KvEntry, 'key'>[], prefix: string, separator: string): string[] {
+  if (separator === '') return entries.map(({ key }) => key);
+  return [...new Set(entries.map(({ key }) => folderOf(key, { from: prefix.length, separator }) ?? key))];
 }

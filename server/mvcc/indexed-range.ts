@@ -1,5 +1,5 @@
-// Answers the most common kind of range from the index: all keys of a prefix, few enough for one
-// turn, with their newest values in memory. It records the current state of each key and encodes
+// Answers the most common kind of range from the index: all keys of a prefix, or a page of them, few enough
+// for one turn, with their newest values in memory. It records the current state of each key and encodes
 // the answer from that. mvcc-reader.ts and range-chunks.ts handle everything else.
 
 import {
@@ -21,12 +21,12 @@ import {
 } from '../../common/wire/protobuf/wire.ts';
 import { keyBytes, keyRange } from './key-range.ts';
 import type { KeyRecord, Slab } from './key-record.ts';
-import { sliceLimits } from './kv-slice.ts';
+import { sliceLimits, talliedBlocksMax } from './kv-slice.ts';
 import { checkReadRevision } from './mvcc-reader.ts';
 import type { MvccStore } from './mvcc-store.ts';
 
 /** Field numbers and wire types of RangeResponse and KeyValue. */
-const tag = { header: 0x0a, kvs: 0x12, count: 0x20 };
+const tag = { header: 0x0a, kvs: 0x12, more: 0x18, count: 0x20 };
 const kvTag = { key: 0x0a, createRevision: 0x10, modRevision: 0x18, version: 0x20, value: 0x2a, lease: 0x30 };
 
 /**
@@ -46,23 +46,30 @@ interface IndexedKey {
   readonly encodedBytes: number;
 }
 
+interface IndexedPage {
+  readonly keys: readonly IndexedKey[];
+  /** Of the whole range. */
+  readonly count: number;
+}
+
 /**
  * Returns undefined if the range needs more than one turn, another order, an older revision or the
  * disk. Throws the errors of checkReadRevision.
  */
-export function readIndexed(store: MvccStore, request: RangeRequest): readonly IndexedKey[] | undefined {
+export function readIndexed(store: MvccStore, request: RangeRequest): IndexedPage | undefined {
   const { keysOnly, limit } = request;
   if (!isKeyOrder(request) || isFiltered(request)) return undefined;
   const revision = request.revision > 0 ? request.revision : store.readRevision;
   checkReadRevision(store, revision);
-  const keysMax = limit > 0 ? Math.min(limit, sliceLimits.keysMax) : sliceLimits.keysMax;
+  const range = keyRange(request.key, request.rangeEnd);
   const keys: IndexedKey[] = [];
   let bytes = 0;
   let complete = true;
-  store.keys.visit(keyRange(request.key, request.rangeEnd), (record) => {
+  store.keys.visit(range, (record) => {
+    if (limit > 0 && keys.length === limit) return false;
     if (record.modRevision <= revision && !record.live) return true;
     const isKnown = record.modRevision <= revision && (keysOnly || record.slab !== null);
-    complete = isKnown && keys.length < keysMax && bytes < sliceLimits.bytesMax;
+    complete = isKnown && keys.length < sliceLimits.keysMax && bytes < sliceLimits.bytesMax;
     if (!complete) return false;
     record.recentlyUsed = true;
     const key = indexedKey(record, keysOnly);
@@ -71,8 +78,10 @@ export function readIndexed(store: MvccStore, request: RangeRequest): readonly I
     return true;
   });
   if (!complete) return undefined;
+  const counted = limit > 0 && keys.length === limit ? store.keys.tally(range, revision, talliedBlocksMax) : undefined;
+  if (counted?.rest !== undefined) return undefined;
   store.counts.ranges++;
-  return keys;
+  return { keys, count: counted?.tally.count ?? keys.length };
 }
 
 function indexedKey(record: KeyRecord, keysOnly: boolean): IndexedKey {
@@ -91,20 +100,21 @@ function indexedKey(record: KeyRecord, keysOnly: boolean): IndexedKey {
  */
 export class IndexedRange extends SelfEncoded implements RangeResponse {
   readonly header: ResponseHeader;
-  readonly more = false;
+  readonly more: boolean;
   readonly count: number;
   readonly encodedBytes: number;
   readonly #keys: readonly IndexedKey[];
   #kvs: KeyValue[] | undefined;
 
-  constructor(header: ResponseHeader, keys: readonly IndexedKey[]) {
+  constructor(header: ResponseHeader, { count, keys }: IndexedPage) {
     super();
     this.header = header;
-    this.count = keys.length;
+    this.count = count;
+    this.more = count > keys.length;
     this.#keys = keys;
     let bytes = 1 + delimitedSize(headerCodec.size(header));
     for (const key of keys) bytes += 1 + delimitedSize(key.encodedBytes);
-    this.encodedBytes = bytes + (keys.length > 0 ? 1 + varintSize(keys.length) : 0);
+    this.encodedBytes = bytes + (this.more ? 2 : 0) + (count > 0 ? 1 + varintSize(count) : 0);
   }
 
   get kvs(): KeyValue[] {
@@ -128,6 +138,10 @@ export class IndexedRange extends SelfEncoded implements RangeResponse {
     for (const key of this.#keys) {
       target[at++] = tag.kvs;
       at = writeKey(key, target, writeVarint(target, at, key.encodedBytes));
+    }
+    if (this.more) {
+      target[at++] = tag.more;
+      target[at++] = 1;
     }
     if (this.count === 0) return at;
     target[at++] = tag.count;

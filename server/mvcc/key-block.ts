@@ -11,6 +11,26 @@ import type { KeyRecord } from './key-record.ts';
 
 const headCharacters = 4;
 
+/** The keys of a range that exist at one revision. */
+export class Tally {
+  count = 0;
+  /** The one that was changed last, and when. */
+  newest: KeyRecord | undefined;
+  newestRevision = 0;
+
+  addRecord(record: KeyRecord, revision: number): void {
+    const changedAt = record.modRevision <= revision ? record.live && record.modRevision : record.at(revision)?.main;
+    if (changedAt) this.add({ count: 1, newest: record, newestRevision: changedAt });
+  }
+
+  add({ count, newest, newestRevision }: Pick<Tally, 'count' | 'newest' | 'newestRevision'>): void {
+    this.count += count;
+    if (newestRevision <= this.newestRevision) return;
+    this.newest = newest;
+    this.newestRevision = newestRevision;
+  }
+}
+
 export class KeyBlock {
   /** In no particular order. */
   #records: KeyRecord[] = [];
@@ -19,6 +39,8 @@ export class KeyBlock {
   readonly #heads: Uint32Array;
   /** Length of a prefix that all keys share; they may share more. */
   #shared = 0;
+  /** Of all records, and valid from the revision of their last change on. Undefined until somebody asks. */
+  #summary: { readonly tally: Tally; readonly since: number } | undefined;
 
   /** `records` are in key order; the block will never hold more than `recordsMax`. */
   constructor(records: KeyRecord[], recordsMax: number) {
@@ -64,6 +86,21 @@ export class KeyBlock {
     return low < length && heads[low] === head && this.at(low).key === key ? low : ~low;
   }
 
+  /** Must be called with each change of one of its records. */
+  changed(): void {
+    this.#summary = undefined;
+  }
+
+  /** Undefined if a record has changed after `revision`. */
+  tallyAt(revision: number): Tally | undefined {
+    if (this.#summary === undefined) {
+      const tally = new Tally();
+      for (const record of this.#records) tally.addRecord(record, Number.POSITIVE_INFINITY);
+      this.#summary = { tally, since: this.#records.reduce((last, it) => Math.max(last, it.modRevision), 0) };
+    }
+    return this.#summary.since <= revision ? this.#summary.tally : undefined;
+  }
+
   insert(position: number, record: KeyRecord): void {
     const { length } = this;
     const records = this.#records;
@@ -103,6 +140,7 @@ export class KeyBlock {
 
   #fill(records: KeyRecord[]): void {
     this.#records = records;
+    this.changed();
     for (let i = 0; i < records.length; i++) this.#places[i] = i;
     this.#measure();
   }

@@ -86,6 +86,10 @@ export class KeyRecord {
     return tombstone ? null : { main, sub };
   }
 
+  existsAt(revision: number): boolean {
+    return this.modRevision <= revision ? this.live : this.at(revision) !== null;
+  }
+
   /** Whether a change is still indexed. */
   has(main: number, sub: number): boolean {
     if (this.modRevision === main && this.modSub === sub) return true;

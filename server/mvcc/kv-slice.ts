@@ -22,6 +22,8 @@ export interface SliceLimits {
 
 /** Half a mebibyte of values, or a millisecond or two of work. */
 export const sliceLimits: SliceLimits = { keysMax: 1000, bytesMax: 512 * 1024, unreadBytes: 8 * 1024 };
+/** The blocks of keys that one turn counts. Each may have changed, and must then be walked. */
+export const talliedBlocksMax = 200;
 
 export interface KvSliceOptions {
   readonly store: MvccStore;

@@ -62,16 +62,12 @@ export function readRange(store: MvccStore, request: RangeRequest): MaybePromise
     return answer(store, request, chosen, { ...selected, revision: now });
   }
   const candidates: Candidate[] = [];
-  let count = 0;
   store.keys.visit(range, (record) => {
-    if (record.modRevision <= revision) {
-      if (record.live && count++ < kept) candidates.push(candidateOf(record));
-      return true;
-    }
-    const ref = record.at(revision);
-    if (ref !== null && count++ < kept) candidates.push({ kv: placeholder, row: ref });
+    if (candidates.length === kept) return false;
+    if (record.existsAt(revision)) candidates.push(candidateAt(record, revision));
     return true;
   });
+  const count = candidates.length < kept ? candidates.length : store.keys.tally(range, revision).tally.count;
   const finish = (all: Candidate[]): MaybePromise<RangeResult> => {
     const matching = limitFirst ? count : all.filter((candidate) => passesFilters(candidate.kv, request)).length;
     return answer(store, request, plain ? all : filterSortLimit(all, request), { count, matching, revision: now });
@@ -163,7 +159,7 @@ export function selectRecords(store: MvccStore, request: RangeRequest, revision:
     const isPast = record.modRevision > revision;
     isUnknown = isPast && (filtered || !isByKey);
     if (isUnknown) return false;
-    if (isPast ? record.at(revision) === null : !record.live) return true;
+    if (!record.existsAt(revision)) return true;
     count++;
     if (filtered && !passesFilters(record, request)) return true;
     matching++;

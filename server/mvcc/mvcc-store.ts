@@ -224,6 +224,7 @@ export class MvccStore {
     const sub = this.#events.length;
     const previous = previousOf(record);
     assert(previous !== null, 'deleting a key that does not exist');
+    this.keys.changed(record.key);
     record.pushHistory();
     record.createRevision = 0;
     record.version = 0;

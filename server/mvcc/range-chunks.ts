@@ -7,7 +7,7 @@ import type { MaybePromise } from '../../common/wire/api/call.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { KeyRange } from './key-range.ts';
 import type { KeyRecord } from './key-record.ts';
-import { KvSlice, sliceLimits } from './kv-slice.ts';
+import { KvSlice, sliceLimits, talliedBlocksMax } from './kv-slice.ts';
 import { checkReadRevision } from './mvcc-reader.ts';
 import type { MvccStore } from './mvcc-store.ts';
 
@@ -61,14 +61,10 @@ export class RangeChunks {
   /** Counts the keys of the next part, starting where `next` stopped. Call it until `done`. */
   count(): number {
     checkReadRevision(this.#store, this.revision);
-    let count = 0;
-    let looked = 0;
-    this.#walk(() => {
-      if (looked++ === lookedAtMax) return false;
-      count++;
-      return true;
-    });
-    return count;
+    if (this.#rest === undefined) return 0;
+    const { rest, tally } = this.#store.keys.tally(this.#rest, this.revision, talliedBlocksMax);
+    this.#rest = rest === undefined ? undefined : { ...this.#rest, start: rest };
+    return tally.count;
   }
 
   /**
@@ -81,9 +77,8 @@ export class RangeChunks {
     let stoppedAt: string | undefined;
     let looked = 0;
     this.#store.keys.visit(range, (record) => {
-      const there = record.modRevision <= this.revision ? record.live : record.at(this.revision) !== null;
       // Skipping keys that do not exist at the revision takes time, too.
-      if (there ? visit(record) : looked++ < lookedAtMax) return true;
+      if (record.existsAt(this.revision) ? visit(record) : looked++ < lookedAtMax) return true;
       stoppedAt = record.key;
       return false;
     });

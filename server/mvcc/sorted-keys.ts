@@ -3,7 +3,7 @@
 // scans in the CPU cache; an insertion shifts at most one block. A million keys take about four
 // thousand blocks.
 
-import { KeyBlock } from './key-block.ts';
+import { KeyBlock, Tally } from './key-block.ts';
 import type { KeyRange } from './key-range.ts';
 import { KeyRecord } from './key-record.ts';
 
@@ -29,6 +29,7 @@ export class SortedKeys {
     return at < 0 ? undefined : this.#blocks[blockIndex]!.at(at);
   }
 
+  /** For a record that the caller is about to change. */
   getOrInsert(key: string): KeyRecord {
     if (this.#blocks.length === 0) {
       const first = new KeyRecord(key);
@@ -38,6 +39,7 @@ export class SortedKeys {
     }
     const blockIndex = Math.max(0, this.#blockFor(key));
     const block = this.#blocks[blockIndex]!;
+    block.changed();
     const found = this.#search(blockIndex, key);
     if (found >= 0) return block.at(found);
     const at = ~found;
@@ -54,12 +56,18 @@ export class SortedKeys {
     return record;
   }
 
+  /** Must be called with each change of a record that `getOrInsert` has not just returned. */
+  changed(key: string): void {
+    this.#blocks[this.#blockFor(key)]!.changed();
+  }
+
   delete(key: string): void {
     const blockIndex = this.#blockFor(key);
     const at = this.#search(blockIndex, key);
     if (at < 0) return;
     const block = this.#blocks[blockIndex]!;
     block.remove(at);
+    block.changed();
     this.#count--;
     if (block.length === 0) {
       this.#blocks.splice(blockIndex, 1);
@@ -88,6 +96,27 @@ export class SortedKeys {
         if (!visit(record)) return;
       }
     }
+  }
+
+  /**
+   * Looks only at the records of the first and the last block, and of blocks that have changed after `revision`. After
+   * `blocksMax` blocks, it stops before the key `rest`.
+   */
+  tally(range: KeyRange, revision: number, blocksMax = Number.POSITIVE_INFINITY): { tally: Tally; rest?: string } {
+    const tally = new Tally();
+    const end = range.single ? `${range.start}\0` : range.end;
+    const first = Math.max(0, this.#blockFor(range.start));
+    const last = end === null ? this.#blocks.length - 1 : this.#blockFor(end);
+    for (let index = first; index <= last; index++) {
+      if (index - first === blocksMax) return { tally, rest: this.#firstKeys[index]! };
+      const block = this.#blocks[index]!;
+      const from = index === first ? this.#lowerBound(index, range.start) : 0;
+      const to = index === last && end !== null ? this.#lowerBound(index, end) : block.length;
+      const whole = to - from === block.length ? block.tallyAt(revision) : undefined;
+      if (whole !== undefined) tally.add(whole);
+      else for (let at = from; at < to; at++) tally.addRecord(block.at(at), revision);
+    }
+    return { tally };
   }
 
   /** The number of records that `visit` would see, without looking at each. */

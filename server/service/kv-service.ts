@@ -3,6 +3,7 @@
 
 import { type Call, type Inbound, type MaybePromise, type Outbound, when } from '../../common/wire/api/call.ts';
 import { apiError, isApiError } from '../../common/wire/api/errors.ts';
+import { foldingIn } from '../../common/wire/api/folded-range.ts';
 import {
   type CompactionRequest,
   CompactionResponse,
@@ -20,6 +21,7 @@ import {
 } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { largeAnswersBytesMax } from '../../common/wire/api/large-answers.ts';
+import { isFiltered, isKeyOrder } from '../../common/wire/api/range-filters.ts';
 import { KvApply } from '../apply/kv-apply.ts';
 import { type FetchedValues, NeededValues } from '../apply/needed-values.ts';
 import { rangeBytes } from '../apply/ranges-fit.ts';
@@ -34,6 +36,7 @@ import { IndexedRange, readIndexed } from '../mvcc/indexed-range.ts';
 import { sliceLimits } from '../mvcc/kv-slice.ts';
 import { type RangeResult, readRange } from '../mvcc/mvcc-reader.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
+import { readFolded } from '../mvcc/read-folded.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { Callers, Check } from './callers.ts';
 import type { Clients } from './client-limits.ts';
@@ -86,14 +89,20 @@ export class KvService implements Pick<Service, 'range' | 'rangeStream' | 'put' 
   #readNow(request: RangeRequest, call: Call): MaybePromise<RangeResponse> {
     if (this.#parts.alarms.corrupt) throw apiError('corrupt');
     if (request.rangeEnd.length === 0) return this.#answer(readRange(this.#parts.store, request));
-    return this.#parts.turns.begin(call, (work) => this.#readList(request, work));
+    const isPlain = request.keysOnly && !request.countOnly && isKeyOrder(request) && !isFiltered(request);
+    const folding = isPlain ? foldingIn(call.metadata) : undefined;
+    return this.#parts.turns.begin(call, (work) =>
+      folding === undefined
+        ? this.#readList(request, work)
+        : this.#answer(readFolded(this.#parts.store, request, folding)),
+    );
   }
 
   #readList(request: RangeRequest, work: SlicedRead): MaybePromise<RangeResponse> {
     const { store, headers } = this.#parts;
     if (!isSliceable(request)) return this.#answer(readRange(store, request));
-    const keys = readIndexed(store, request);
-    if (keys !== undefined) return new IndexedRange(headers.at(store.readRevision), keys);
+    const page = readIndexed(store, request);
+    if (page !== undefined) return new IndexedRange(headers.at(store.readRevision), page);
     if (!areLarge(store, [request])) return this.#answer(readSliced(store, work, request));
     return work.next(1).then(() => this.#answer(readSliced(store, work, request)));
   }

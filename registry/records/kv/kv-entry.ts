@@ -57,7 +57,7 @@ export function readStoredValue(stored: Buffer): KvContent {
 }
 
 function startsWithMark(value: Buffer): boolean {
-  return value.subarray(0, mark.length).equals(mark);
+  return value[0] === mark[0] && value.subarray(0, mark.length).equals(mark);
 }
 
 const headLine = v.object({

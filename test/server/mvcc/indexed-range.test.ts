@@ -68,9 +68,9 @@ test('large ranges and other orders are not answered from the index', async (t) 
   const { store } = node.node;
   const all = { key: Buffer.from('k'), rangeEnd: prefixEnd('k') };
   t.is(readIndexed(store, RangeRequest.create(all)), undefined);
-  t.is(readIndexed(store, RangeRequest.create({ ...all, limit: 1000 })), undefined);
+  t.like(readIndexed(store, RangeRequest.create({ ...all, limit: 1000 })), { keys: { length: 1000 }, count: 1001 });
   const some = { ...all, key: Buffer.from('k9') };
-  t.is(readIndexed(store, RangeRequest.create(some))!.length, 111);
+  t.is(readIndexed(store, RangeRequest.create(some))!.count, 111);
   t.is(readIndexed(store, RangeRequest.create({ ...some, sortTarget: RangeRequestSortTarget.MOD })), undefined);
   t.is(readIndexed(store, RangeRequest.create({ ...some, minModRevision: 2 })), undefined);
   await node.stop();

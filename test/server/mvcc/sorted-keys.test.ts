@@ -105,3 +105,32 @@ test('a visit ends when its visitor returns false', (t) => {
   for (let i = 0; i < 2000; i++) keys.getOrInsert(`k${i}`);
   t.deepEqual(visited(keys, everything, 3), ['k0', 'k1', 'k10']);
 });
+
+test('a tally agrees with a walk, at each revision and after each change', async (t) => {
+  const steps = fc.array(
+    fc.record({ key: keyText, isPut: fc.boolean(), start: keyText, end: keyText, back: fc.nat(5) }),
+    {
+      minLength: 30,
+    },
+  );
+  await fc.assert(
+    fc.property(steps, (all) => {
+      const keys = new SortedKeys(3);
+      for (const [index, { key, isPut, start, end, back }] of all.entries()) {
+        const record = keys.getOrInsert(key);
+        record.pushHistory();
+        Object.assign(record, { modRevision: index + 1, version: isPut ? 1 : 0 });
+        for (const range of [everything, { start, end, single: false }, { start: key, end: null, single: true }]) {
+          const revision = index + 1 - back;
+          const changes = visited(keys, range).flatMap((each) => keys.get(each).at(revision)?.main ?? []);
+          const { count, newestRevision } = keys.tally(range, revision).tally;
+          assert.deepEqual([count, newestRevision], [changes.length, Math.max(0, ...changes)]);
+          const { tally, rest } = keys.tally(range, revision, 2);
+          const others = rest === undefined ? 0 : keys.tally({ ...range, start: rest }, revision).tally.count;
+          assert.equal(tally.count + others, count);
+        }
+      }
+    }),
+  );
+  t.pass();
+});
