@@ -21,6 +21,9 @@ const namesPerCall = 40;
 const retry = { minMs: 2_000, maxMs: 10_000 } as const;
 
 /** Names are bytes in latin1. */
+/** The entry without a name says that the directory has all names, so it is written with the last of them. */
+const completeMark = '';
+
 export class ListNames implements Duty {
   readonly name = 'list the names of services';
   readonly isFollowUp = true;
@@ -63,6 +66,7 @@ export class ListNames implements Duty {
       if (key.startsWith(this.#names)) this.#noteEntry(key.slice(this.#names.length), isPut);
       const name = this.#places.map((place) => nameBelow(place, key)).find(Boolean);
       if (name === undefined) continue;
+      // A running task may be about to remove the name, by a read from before this put.
       if (!isPut || this.#task.isRunning || !this.#listed?.has(name)) this.#doubtful.add(name);
     }
     this.#task.want();
@@ -91,8 +95,7 @@ export class ListNames implements Duty {
     for (const place of this.#places) {
       for (const name of await this.#scan(place, (key) => nameBelow(place, key))) present.add(name);
     }
-    // The mark of a complete directory is written last.
-    present.add('');
+    present.add(completeMark);
     for (const name of listed) if (!present.has(name)) this.#doubtful.add(name);
     for (const name of present) if (!listed.has(name)) this.#doubtful.add(name);
     return listed;
@@ -108,11 +111,10 @@ export class ListNames implements Duty {
   }
 
   async #update(listed: Set<string>): Promise<void> {
-    const names: string[] = [];
-    for (const name of this.#doubtful) {
-      this.#doubtful.delete(name);
-      if (names.push(name) === namesPerCall) break;
-    }
+    const isLast = this.#doubtful.size <= namesPerCall;
+    const due = this.#doubtful.values().filter((name) => isLast || name !== completeMark);
+    const names = due.take(namesPerCall).toArray();
+    for (const name of names) this.#doubtful.delete(name);
     await this.#correct(names, listed).catch((error: unknown) => {
       for (const name of names) this.#doubtful.add(name);
       throw error;
@@ -122,12 +124,11 @@ export class ListNames implements Duty {
   async #correct(names: readonly string[], listed: Set<string>): Promise<void> {
     const decisions = this.#decisions!;
     const exist = await this.#exist(names, decisions().revision);
-    const changed = names.filter((name) => {
-      if (exist.has(name) === listed.has(name)) return false;
-      if (exist.has(name) || !decisions().isPending) return true;
-      this.#undecided.add(name);
-      return false;
-    });
+    const changed: string[] = [];
+    for (const name of names.filter((each) => exist.has(each) !== listed.has(each))) {
+      if (exist.has(name) || !decisions().isPending) changed.push(name);
+      else this.#undecided.add(name);
+    }
     if (changed.length === 0) return;
     const writes = changed.map((name) => {
       const key = Buffer.from(this.#names + name, 'latin1');
@@ -149,7 +150,7 @@ export class ListNames implements Duty {
     });
     const { responses } = await this.#context.service.txn(m.TxnRequest.create({ success }), keeperCall());
     const readsOf = (index: number) => responses.slice(readsPerName * index, readsPerName * (index + 1));
-    return new Set(names.filter((name, index) => name === '' || readsOf(index).some(hasKey)));
+    return new Set(names.filter((name, index) => name === completeMark || readsOf(index).some(hasKey)));
   }
 
   /** An entry has changed. If that is news, somebody else has written it, or the event is an old one. */
