@@ -34,9 +34,7 @@ export function addKvRoutes(router: Routes, { kv, polls, bodies }: KvRoutesOptio
     if (!isTree) requireKey(key);
     const read = (reading: ReadOptions): Promise<KvEntries> => {
       if (keys === undefined) return isTree ? kv.store.tree(key, reading) : kv.store.key(key, reading);
-      // A folder is listed if the client may see any of its keys.
-      const seesAll = callerOf(context).access.lack({ ...toRead('key', keyLabel(key)), isTree: true }) === undefined;
-      return kv.store.names(key, reading, seesAll ? separatorIn(context) : '');
+      return readNames(context, kv, key, reading);
     };
     // A single key is shown or refused. Its index stays its `ModifyIndex`, because clients pass it to `?cas`.
     const asked = { key: dataKey(key), isTree, isFiltered: isTree, read, ...ofEntries };
@@ -66,6 +64,16 @@ export function addKvRoutes(router: Routes, { kv, polls, bodies }: KvRoutesOptio
     const done = await change(context, kv, { verb: verbs[condition] ?? 'delete', key, value: Buffer.alloc(0) });
     answerJson(context, done);
   });
+}
+
+/** A folder is listed if the client may see any of its keys, so folders are skipped only while it sees all. */
+async function readNames(context: Context, kv: ConsulKv, prefix: string, reading: ReadOptions): Promise<KvEntries> {
+  const seesAll = (): boolean => {
+    const { access } = callerOf(context);
+    return access.mode === 'off' || access.has({ ...toRead('key', keyLabel(prefix)), isTree: true });
+  };
+  const folded = seesAll() ? await kv.store.names(prefix, reading, separatorIn(context)) : undefined;
+  return folded !== undefined && seesAll() ? folded : kv.store.names(prefix, reading);
 }
 
 /** A tree is filtered instead. */

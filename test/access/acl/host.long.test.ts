@@ -438,6 +438,16 @@ test('a parameter that narrows has its effect, or is refused', async (t) => {
   for (const path of harmless) t.is(await status('root', `/v1/${path}`), 200, path);
 });
 
+test('a folder is listed if any of its keys may be read, and a shortened list is no denial', async (t) => {
+  const { ask, put, send, start } = await started(t, 'enforce');
+  const host = await start();
+  await put(...holderRows('middle', 'read key app/d/b'));
+  for (const key of ['d/a', 'd/b', 'd/c', 'e/a']) await send('all', 'PUT', `kv/app/${key}`, 1);
+  const listed = async (token) => (await ask(token, '/v1/kv/app/?keys&separator=/&consistent')).json();
+  t.deepEqual([await listed('all'), await listed('middle')], [['app/d/', 'app/e/'], ['app/d/']]);
+  t.notRegex(host.output(), /ACLs deny/);
+});
+
 test('?consistent judges a token by every change that was acknowledged before', async (t) => {
   const { ask, endpoint, other, put, start, status } = await started(t, 'enforce');
   // The host hears of everything late.
