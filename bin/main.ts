@@ -12,7 +12,9 @@ import { rawArguments } from './raw-arguments.ts';
 function withHelpFlag(argv: readonly string[]): readonly string[] {
   const [word, ...rest] = argv;
   if (word === undefined) return ['--help'];
-  return word === 'help' && rest.join() !== 'flags' ? withHelpFlag([...rest, '--help']) : argv;
+  if (word !== 'help' || rest.join() === 'flags') return argv;
+  // `run` would take further words for its command.
+  return withHelpFlag([...(rest[0] === 'run' ? ['run'] : rest), '--help']);
 }
 
 function renderedHelp(argv: readonly string[]): string | undefined {

@@ -148,3 +148,7 @@ test.serial('a reader that leaves early is no error', async (t) => {
   t.is(code, 0);
   t.regex(stdout, /^rollcall server - .*\ndone\n$/);
 });
+
+test.serial('help never runs a command', async (t) => {
+  t.regex((await rollcall('help', 'run', 'true')).stdout, /^rollcall run - /);
+});
