@@ -49,8 +49,10 @@ function missingMode(
 ): Omit<ModePlan, 'hasWrites'> {
   if (table.mode !== undefined) return {};
   const known = [saved, table.lastMode, ...reporters.flatMap(({ mode, trouble }) => (trouble === 'lost' ? mode : []))];
+  // The strictest of them.
   const lastMode = aclModes.findLast((mode) => known.includes(mode));
   if (lastMode === undefined) return {};
+  // One token, the anonymous one, exists in any table.
   const hasRecords =
     prefix === aclRecords.prefix || (aclModeRecord.key().startsWith(prefix) && table.all('tokens').length > 1);
   // Without a running host, nobody can tell whether the fleet has enforced more since the backup.
@@ -70,6 +72,7 @@ export async function withMode(
   { lastMode, mode }: ModePlan,
   writeKeys: () => Promise<void>,
 ): Promise<void> {
+  // An empty batch changes only the version.
   await changeAcls(session, (table) => ({ batches: [[]], lastMode: table.mode ?? lastMode }));
   await writeKeys();
   await changeAcls(session, (table) => ({

@@ -90,8 +90,7 @@ export class UseGraph {
 
   /** Whether there is evidence that one service calls the other. */
   hasCall(from: string, to: string): boolean {
-    return this.#calls.has(`${from}
-${to}`);
+    return this.#calls.has(`${from}\n${to}`);
   }
 
   /** Edges of larger groups come first. */

@@ -1,3 +1,6 @@
+// What a host tells the others about intentions: from which addresses its callers connect, at which addresses and ports
+// (places) it guards its services, and how far its guard is. Pure.
+
 import {
   type CallerRecord,
   type Confirmation,

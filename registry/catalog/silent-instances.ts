@@ -29,7 +29,7 @@ import { labelOfService } from '../records/names/dns-label.ts';
 import { failedNodeRecords } from '../records/nodes/node.ts';
 import { type FullStore, graceMs, type KeeperFacts, type KeeperState, mayBeHeld, wouldBeHeld } from './may-be-held.ts';
 import type { ServiceEntry } from './service-entry.ts';
-import { NameChanges, UndecidedNames, wholeList } from './undecided-names.ts';
+import { NameChanges, UndecidedNames } from './undecided-names.ts';
 
 /** An instance whose lease has expired, or may have. */
 interface Expiry {
@@ -269,7 +269,8 @@ export class SilentInstances {
       this.#leaseCount = Buffer.from(kv.value);
     } else if (name.startsWith(serviceNameRecords.under(this.#prefix).prefix)) {
       const service = name.slice(serviceNameRecords.under(this.#prefix).prefix.length);
-      if (isPut) this.#changesOfNames().listed.add(service === '' ? wholeList : labelOfService(service));
+      if (service === '') this.#changesOfNames().hasWholeList = isPut;
+      else if (isPut) this.#changesOfNames().listed.add(labelOfService(service));
       else this.#unlisted(service);
     } else if (name.startsWith(heldPrefix(undefined, this.#prefix))) {
       return this.#heldChange(isPut, kv, keyOfHeld(name, this.#prefix));

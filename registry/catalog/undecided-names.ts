@@ -9,19 +9,21 @@
 import { assert } from '../../common/runtime/assert.ts';
 import { graceMs, type KeeperFacts, mayBeHeld } from './may-be-held.ts';
 
-/** In the place of a label: the key that stands for the whole list. */
-export const wholeList = '';
-
 /** What one snapshot, or one batch of events, says about the list. All names are DNS labels. */
 export class NameChanges {
   isSnapshot = false;
   /** The store was wiped or restored. */
   isNewStore = false;
+  /** It has the keeper's mark that the list is complete. */
+  hasWholeList = false;
   readonly listed = new Set<string>();
   readonly unlisted = new Set<string>();
   /** The reader had an instance of these, and the snapshot has none. A keeper that is behind may not even list them. */
   readonly vanished = new Set<string>();
 }
+
+/** In the place of a label: every name waits. */
+const allNames = '';
 
 interface Facts {
   readonly isKeeperCurrent: boolean;
@@ -40,43 +42,38 @@ export class UndecidedNames {
 
   has(label: string): boolean {
     const { 'stale list': stale, 'empty name': empty } = this.#waiting;
-    return stale.has(wholeList) || stale.has(label) || empty.has(label);
+    return stale.has(allNames) || stale.has(label) || empty.has(label);
   }
 
   /** Returns whether a name may have stopped waiting. */
   apply(changes: NameChanges, facts: Facts): boolean {
-    const listed = [...changes.listed].filter((label) => label !== wholeList);
-    const ended = [this.#applyEmptyNames(changes, listed, facts), this.#applyStaleList(changes, listed, facts)];
+    const ended = [this.#applyEmptyNames(changes, facts), this.#applyStaleList(changes, facts)];
     return ended.includes(true);
   }
 
   /** A listed name waits while it has no instances. */
-  #applyEmptyNames({ isSnapshot, unlisted }: NameChanges, listed: readonly string[], facts: Facts): boolean {
+  #applyEmptyNames({ isSnapshot, listed, unlisted }: NameChanges, facts: Facts): boolean {
     const empty = this.#waiting['empty name'];
     if (isSnapshot) empty.clear();
     const decided = [...empty.keys()].filter((label) => unlisted.has(label) || facts.hasInstances(label));
     for (const label of decided) empty.delete(label);
     for (const label of listed) if (!facts.hasInstances(label)) empty.set(label, 0);
-    assert(!empty.has(wholeList), 'only a stale list concerns all names');
+    assert(!empty.has(allNames), 'only a stale list concerns all names');
     return decided.length > 0;
   }
 
   /** What the reader learns while the keeper is behind waits until the keeper has caught up. */
-  #applyStaleList(changes: NameChanges, listed: readonly string[], { isKeeperCurrent }: Facts): boolean {
+  #applyStaleList({ hasWholeList, isNewStore, listed, vanished }: NameChanges, { isKeeperCurrent }: Facts): boolean {
     const stale = this.#waiting['stale list'];
-    const hasList = changes.listed.has(wholeList);
-    const isFirstList = hasList && (changes.isNewStore || !this.#hasReadList);
-    this.#hasReadList = hasList || (this.#hasReadList && !changes.isNewStore);
-    if (isKeeperCurrent) {
-      const hadAny = stale.size > 0 || (hasList && changes.vanished.size > 0);
-      stale.clear();
-      return hadAny;
-    }
-    // Without an earlier list to compare with, the reader cannot tell which names are missing.
-    const concernsAll = isFirstList || (hasList && stale.has(wholeList));
-    for (const label of concernsAll ? [wholeList] : listed) stale.set(label, 0);
-    if (hasList) for (const label of changes.vanished) stale.set(label, 0);
-    return false;
+    if (isNewStore) this.#hasReadList = false;
+    // Without an earlier list that was current, the reader cannot tell which names this one lacks.
+    const concernsAll = hasWholeList && (!this.#hasReadList || stale.has(allNames));
+    this.#hasReadList ||= hasWholeList;
+    if (!isKeeperCurrent) for (const label of concernsAll ? [allNames] : listed) stale.set(label, 0);
+    if (hasWholeList) for (const label of vanished) stale.set(label, 0);
+    if (!isKeeperCurrent || stale.size === 0) return false;
+    stale.clear();
+    return true;
   }
 
   /** Lets this time pass. Returns whether a name has stopped waiting. */

@@ -104,10 +104,7 @@ function encodeResult(command: Command, response: object): Buffer {
   return encode(codecOf(command), response);
 }
 
-/**
- * Encodes the answers to forwarded commands: which message type answers which command. Throws WireError on malformed
- * bytes.
- */
+/** Throws WireError on malformed bytes. */
 function decodeResult(command: Command, bytes: Buffer): object {
   return decode(codecOf(command), bytes) as object;
 }

@@ -102,7 +102,7 @@ export async function readLeads(doors: readonly FirewallRule[], last?: Leads): P
           .join();
   if (ports === last?.ports) return last;
   for (const token of ports === '' ? [] : tokens) {
-    const [near = [], far = []] = await Promise.all(natSetsOf(token).map(elementsOf));
+    const [near = [], far = []] = await Promise.all(Object.values(natSetsOf(token)).map(elementsOf));
     all.push(
       ...[...near.map(({ val }) => Number(val)), ...(far.length > 0 ? [0] : [])].map((port) => ({ token, port })),
     );

@@ -57,8 +57,8 @@ export function senderSetsOf(id: number): readonly string[] {
 }
 
 /** The sets in which the kernel records where NAT leads from the rules with this token: to this machine, and beyond it. */
-export function natSetsOf(token: number): readonly string[] {
-  return [`leads_${token}`, `exits_${token}`];
+export function natSetsOf(token: number): Readonly<Record<'local' | 'forwarded', string>> {
+  return { local: `leads_${token}`, forwarded: `exits_${token}` };
 }
 
 export function rulesetOf(plan: Plan): Ruleset {
@@ -83,11 +83,14 @@ function addCommon(nft: TableBuilder, plan: Plan): void {
     nft.dynamicSet(`queries_${ip}`, pair, { seconds: 30, size: 4_096 });
     nft.add(
       'harmless',
+      // A SYN-ACK answers a connection of this machine, whose later packets then pass too.
       `tcp flags & (syn | ack) == syn | ack update @answers_${ip} { ${answer} } accept`,
       `tcp flags & syn == 0 ${answer} @answers_${ip} update @answers_${ip} { ${answer} } accept`,
+      // The reply to a datagram that `postrouting` has noted.
       `${ip} saddr . udp sport . udp dport @queries_${ip} accept`,
     );
-    // Any other datagram may be the answer of an instance to its client.
+    // A datagram from a guarded port is a request if it goes to a well-known port, or if the port's service has no UDP.
+    // Any other may be the answer of an instance to its client, which must not admit that client.
     for (const [ports, condition] of [
       [high, 'udp dport < 1024'],
       [high.filter((port) => plan.tcpOnly.includes(port)), ''],
@@ -113,10 +116,14 @@ function addHooks(nft: TableBuilder, plan: Plan): void {
     detour ? `goto arrivals_${at}` : isRemote ? `goto machines_${at}` : 'accept',
   );
   for (const token of tokensOf(plan.doors)) {
-    for (const [at, set] of natSetsOf(token).entries()) {
+    const { forwarded, local } = natSetsOf(token);
+    for (const [set, target] of [
+      [local, 'local'],
+      [forwarded, '!= local'],
+    ] as const) {
       const records = [set, newsSets.natTargets].map((name) => `update @${name} { th dport }`).join(' ');
       nft.dynamicSet(set, 'inet_service');
-      nft.add('doorless', `meta priority ${token} ${syn} fib daddr type ${at === 0 ? '' : '!= '}local ${records}`);
+      nft.add('doorless', `meta priority ${token} ${syn} fib daddr type ${target} ${records}`);
     }
     nft.add('doorless', `meta priority ${token} meta priority set none`);
   }
@@ -195,7 +202,8 @@ function addPrograms(nft: TableBuilder, rule: PlacedRule, trusted: readonly numb
   const ofSyn = isEnforced ? 'reject with tcp reset' : 'accept';
   const records = [`update @${senderSetsOf(id)[2]} { meta skuid }`, recordPort];
   const verdict = isEnforced ? [`${syn} ${ofSyn}`, 'drop'] : ['accept'];
-  nft.add(`user_${at}`, 'jump harmless', `${rst} accept`, ...idle, `${probeSyn} ${ofSyn}`, ...records, ...verdict);
+  const unrecorded = ['jump harmless', `${rst} accept`, ...idle, `${probeSyn} ${ofSyn}`];
+  nft.add(`user_${at}`, ...unrecorded, ...records, ...verdict);
 }
 
 /**
@@ -204,12 +212,13 @@ function addPrograms(nft: TableBuilder, rule: PlacedRule, trusted: readonly numb
  */
 function addAfterNat(nft: TableBuilder, { at, idle, isEnforced }: PlacedRule, detour: Detour): void {
   const verdict = isEnforced ? 'drop' : 'accept';
-  const refused = nft.matches('saddr', detour.machines).map((match) => `${match} goto detour_${at}`);
-  const passed = `meta priority ${detour.token} meta priority set none accept`;
-  nft.add(`arrivals_${at}`, passed, ...refused, `goto machines_${at}`);
+  const toDetour = nft.matches('saddr', detour.machines).map((match) => `${match} goto detour_${at}`);
+  const judgedBeforeNat = `meta priority ${detour.token} meta priority set none accept`;
+  nft.add(`arrivals_${at}`, judgedBeforeNat, ...toDetour, `goto machines_${at}`);
+  const senders = recordSenders(nft, detour.id);
+  if (toDetour.length === 0) return;
   const unrecorded = ['tcp flags & syn == 0', probeSyn].map((match) => `${match} ${verdict}`);
-  const rest = ['jump harmless', `${rst} accept`, ...idle, ...unrecorded, ...recordSenders(nft, detour.id), verdict];
-  if (refused.length > 0) nft.add(`detour_${at}`, ...rest);
+  nft.add(`detour_${at}`, 'jump harmless', `${rst} accept`, ...idle, ...unrecorded, ...senders, verdict);
 }
 
 function recordSenders(nft: TableBuilder, id: number): string[] {

@@ -5,8 +5,9 @@ import { UndecidedNames } from '../../../registry/catalog/undecided-names.ts';
 function load(names: UndecidedNames, { hasKeeper = false, missed = [] as string[], isNewStore = false } = {}) {
   const changes = {
     isSnapshot: true,
+    hasWholeList: true,
     isNewStore,
-    listed: new Set(['', 'web']),
+    listed: new Set(['web']),
     unlisted: new Set(),
     vanished: new Set(missed),
   };
