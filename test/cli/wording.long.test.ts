@@ -9,9 +9,9 @@ import { withTools } from '../harness/tools.ts';
 import { runToEnd } from './verb-run.ts';
 
 const passing = { status: 'passing', isServing: true } as const;
-const output = 'its agent became unreachable, and was not answered';
+const output = 'its agent went silent, and was not answered';
 
-withTools('script')('a terminal gets the words of the manual, and a pipe, JSON and names keep theirs', async (t) => {
+withTools('script')('a terminal and a pipe get the words of the manual, and names keep theirs', async (t) => {
   const [client, peer] = (await freePorts(2)) as [number, number];
   await startRollcall(t, serverArgs(memoryDirectory(t), { client, peer }));
   const endpoint = `http://127.0.0.1:${client}`;
@@ -38,30 +38,25 @@ withTools('script')('a terminal gets the words of the manual, and a pipe, JSON a
     ['/rollcall/services/gone/answered', JSON.stringify(place)],
     ['/rollcall/services/gone/b', JSON.stringify({ ...place, status: 'critical', checks })],
   ]);
-  const cases: readonly (readonly [line: string, terminal: RegExp, pipe: RegExp])[] = [
+  const cases: readonly (readonly [line: string, expected: RegExp])[] = [
     [
       'explain gone',
       /^gone: 1 of 2 available\n\nanswered at .*: available\n.* > available: all ok.*NOT AVAILABLE.*went silent, and was not answered.*\n {2}available {4}BROKEN/s,
-      /^gone: 1 of 2 available\n.* > answered: all ok.*NOT AVAILABLE.*\n {2}answered {5}BROKEN/s,
     ],
-    ['explain', /CONDITION {2}AVAILABLE {2}PROBLEM\ndb {7}down {7}0\/1 {8}db-1/, /AVAILABLE/],
-    ['explain gone -w json', /"link":"answered"/, /"link":"answered"/],
-    [
-      'service list',
-      /db-1: expired at \S+ its agent became unreachable, and/,
-      /db-1: expired at \S+ its agent went silent/,
-    ],
-    ['service list -w json', /expired at/, /expired at/],
-    ['service history', /its agent became unreachable/, /its agent went silent/],
-    ['service wait gone', /^available gone\/answered/, /^available gone\/answered/],
-    ['node list', /host-a +- +failed .*\nsilent +- +left /s, /host-a +- +gone .*\nsilent +- +gone /s],
-    ['doctor', /unreachable agents/, /silent agents/],
+    ['explain', /CONDITION {2}AVAILABLE {2}PROBLEM\ndb {7}down {7}0\/1 {8}db-1/],
+    ['explain gone -w json', /"link":"answered"/],
+    ['service list', /db-1: expired at \S+ its agent became unreachable, and/],
+    ['service list -w json', /expired at/],
+    ['service history', /its agent became unreachable/],
+    ['service wait gone', /^available gone\/answered/],
+    ['node list', /host-a +- +failed .*\nsilent +- +left /s],
+    ['doctor', /unreachable agents/],
   ];
-  for (const [line, terminal, pipe] of cases) {
+  for (const [line, expected] of cases) {
     const words = [...line.split(' '), `--endpoints=${endpoint}`, '--command-timeout=30s', '--dial-timeout=20s'];
     const command = `'${process.execPath}' '${rollcallBin}' ${words.join(' ')} || true`;
     const [shown, piped] = await Promise.all([execute('script', ['-qec', command, '/dev/null']), runToEnd(words)]);
-    t.regex(shown.stdout.replaceAll('\r\n', '\n'), terminal);
-    t.regex(piped.stdout, pipe);
+    t.regex(shown.stdout.replaceAll('\r\n', '\n'), expected);
+    t.regex(piped.stdout, expected);
   }
 });

@@ -93,5 +93,5 @@ test.serial('the canary and the rolling deploy of the guide lose no request', (t
 test.serial('the blue-green switch of the guide and its way back lose no request', (t) => {
   const [, , start, change, back, ...finish] = read('docs/guides/blue-green.md').split('\n## ');
   const page = [deploys.split('\n## 2. ')[0], start, change, back, start, change, ...finish].join('\n');
-  return losesNoRequest(t, page, /drained api\/v2-b.*answered api\/v2-b at .*drained api\/v1-b.*deployed/s);
+  return losesNoRequest(t, page, /drained api\/v2-b.*available api\/v2-b at .*drained api\/v1-b.*deployed/s);
 });

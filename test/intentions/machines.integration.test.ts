@@ -247,6 +247,9 @@ test('a change of the interfaces shows at the next look, also after looks withou
 test('the kernel and /proc name the same listeners', async (t) => {
   const machine = await IsolatedMachine.create(t);
   const program = `import { readListeners } from '${new URL('../../network/intentions/real-machine.ts', import.meta.url)}';
+    import { NetlinkSocket } from '${new URL('../../common/linux/netlink.ts', import.meta.url)}';
+    // As on a kernel without sock_diag.
+    if (process.title === 'proc') NetlinkSocket.open = async () => undefined;
     console.log(JSON.stringify(await readListeners(new Set([1000, 1001, 1002, 1003, 1004, 2999]))))`;
   const server = `const listen = (port, host) => new Promise((done) => net.createServer().listen(port, host, done));
     const bind = (type, ...place) => new Promise((done) => dgram.createSocket(type).bind(...place, done));
@@ -266,7 +269,7 @@ test('the kernel and /proc name the same listeners', async (t) => {
     JSON.parse((await machine.run([process.execPath, ...flags, '--input-type=module', '-e', program])).stdout);
   const listeners = await read();
 
-  t.deepEqual(listeners, await read('--no-addons'));
+  t.deepEqual(listeners, await read('--title=proc'));
   t.deepEqual(
     listeners.map(({ address, isUdp, port, user }) => `${isUdp ? 'udp' : 'tcp'} ${address} ${port} ${user}`),
     [

@@ -22,7 +22,7 @@ async function assertJournal(t: ExecutionContext, endpoint: string): Promise<voi
     const held = entries.filter(({ event }) => event === 'held');
     const back = entries.filter(({ event, after }) => event === 'released' && after !== undefined);
     const odd = [
-      ...held.filter(({ cause }) => !/went silent, but it accepts/.test(cause)),
+      ...held.filter(({ cause }) => !/became unreachable, but it accepts/.test(cause)),
       ...back.filter(({ cause, actor }) => !/is back.*agent on host-/.test(cause + actor)),
     ];
     t.deepEqual(odd, []);

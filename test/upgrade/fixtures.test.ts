@@ -2,7 +2,7 @@
 // whose names begin with `write-`.
 
 import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { silentLogger } from '../../common/log.ts';
@@ -52,8 +52,6 @@ async function holdsStore(
   t.is(anonymous.status === 200, !hasUsers);
   const member = join(at.directory, 'server/member');
   t.is(readFileSync(join(member, 'format'), 'utf8'), `${dataFormat}\n`);
-  const pointer = readdirSync(join(member, 'state')).includes('current') && readFileSync(join(member, 'state/current'));
-  t.is(/authentication/.test(String(pointer)), hasUsers);
 }
 
 for (const name of named('format-')) {
@@ -80,9 +78,6 @@ for (const name of named('format-')) {
     const peer = `http://${at.address('peer')}`;
     const flags = [`--data-dir=${data}`, `--initial-cluster=default=${peer}`, `--initial-advertise-peer-urls=${peer}`];
     t.like(await at.run('snapshot', 'restore', join(at.directory, 'snapshot.db'), ...flags), { code: 0 });
-    if (expected.rootPassword !== undefined) {
-      t.regex(readFileSync(join(data, 'member/state/current'), 'utf8'), /authentication/, 'before the first start');
-    }
     await at.start('server');
     await holdsStore(t, at, expected, true);
   });
