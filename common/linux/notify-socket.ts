@@ -44,7 +44,8 @@ function senderTo(path: string, library: CLibrary, sendMsMax: number): (text: st
   name.writeUInt16LE(unix);
   place.copy(name, 2);
   const timeout = Buffer.alloc(16);
-  timeout.writeBigInt64LE(BigInt(sendMsMax * 1000), 8);
+  timeout.writeBigInt64LE(BigInt(Math.floor(sendMsMax / 1000)));
+  timeout.writeBigInt64LE(BigInt((sendMsMax % 1000) * 1000), 8);
   return (text, passed) => {
     const fd = check('socket', socket(unix, datagramCloseOnExec, 0));
     try {
