@@ -64,15 +64,14 @@ test('every user gets the output of root through the agent, and under ACLs what 
     t.is((await fetch(`http://${host.endpoint}/v1/rollcall/registry/${query}`)).status, 400, query);
 });
 
-test('a user without credentials learns that the agent is too old, or does not run', async (t) => {
+test('a user without credentials learns that the agent is a stranger, or does not run', async (t) => {
   const [port, unused] = await freePorts(2);
-  // 0.3.0 answers so for a path that it does not know.
   const old = createServer((_, response) => response.writeHead(404).end('no such path')).listen(port, '127.0.0.1');
   t.teardown(() => old.close());
   const hostSettings = () => `ROLLCALL_JOIN=x\nROLLCALL_ENDPOINTS=http://127.0.0.1:${unused}\n`;
   const errorWith = async (agent: string) =>
     (await runToEnd(['node', 'list'], { hostSettings, agent, env: { ETCDCTL_COMMAND_TIMEOUT: '3s' } })).stderr;
-  const [tooOld, absent] = await Promise.all([port, unused].map((it) => errorWith(`127.0.0.1:${it}`)));
-  t.regex(tooOld!, /the agent at \S+ cannot read the registry for you, which needs Rollcall 0\.4\.0/);
+  const [foreign, absent] = await Promise.all([port, unused].map((it) => errorWith(`127.0.0.1:${it}`)));
+  t.regex(foreign!, /the agent at \S+ is not one of Rollcall/);
   t.regex(absent!, /the agent at \S+ does not answer/);
 });

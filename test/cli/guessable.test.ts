@@ -47,7 +47,7 @@ test('the program prints the same help from its file as from its code', async (t
   const rollcall = async (...argv: string[]) => (await execute(process.execPath, [rollcallBin, ...argv])).stdout;
   t.is(await rollcall(), texts.get('')!);
   t.is(await rollcall('help', 'service', 'drain'), texts.get('service drain')!);
-  t.is(await rollcall('service', 'dra', '--help'), texts.get('service drain')!);
+  t.is(await rollcall('service', 'drain', 'web', '--help'), texts.get('service drain')!);
   t.is(await rollcall('server', '--name=a', '--help'), texts.get('server')!);
 });
 

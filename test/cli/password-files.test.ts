@@ -30,7 +30,8 @@ async function start(t: ExecutionContext) {
 }
 
 test('a password file is reused with a remark, and with a warning if others can read it', async (t) => {
-  const { accepts, path, run, setup } = await start(t);
+  const { accepts, path, run, setup, write } = await start(t);
+  for (const user of ['rollcall-dns', 'rollcall-proxy', 'rollcall-reader']) write(user, `mine-${user}\r\n`);
   chmodSync(path('rollcall-proxy'), 0o640);
   chmodSync(path('rollcall-reader'), 0o604);
   const [planned, done] = [await setup('--dry-run'), await setup()];

@@ -91,7 +91,10 @@ export const fileTargets: readonly FuzzTarget[] = [
   target(
     'encodings',
     () =>
-      ['\ufeffa: ö # b\r\n', '-----BEGIN A-----\r\n'].flatMap((it) => [Buffer.from(it), Buffer.from(it, 'utf16le')]),
+      ['\ufeffa: ö # b\r\n', '\ufeff-----BEGIN A-----\r\n'].flatMap((it) => [
+        Buffer.from(it),
+        Buffer.from(it, 'utf16le'),
+      ]),
     (bytes) => [decodePem(bytes), decodeText(bytes)],
     FileProblem,
   ),

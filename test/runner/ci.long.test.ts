@@ -34,7 +34,7 @@ withTools('git').serial(
 
 test.serial('a full run has a new seed, which it prints, and keeps when it is resumed', async (t) => {
   const prints = "console.error('seed', process.env.ROLLCALL_TEST_SEED);";
-  const { full, write } = smallProject(t, { 'cluster/a': [prints, prints] });
+  const { edit, full } = smallProject(t, { 'cluster/a': [prints, prints] });
   const seedOf = async (...args: string[]) => {
     const { stderr, stdout } = await full(...args);
     const [, seed] = /^seed (\d+)$/m.exec(stdout + stderr)!;
@@ -42,7 +42,7 @@ test.serial('a full run has a new seed, which it prints, and keeps when it is re
     return seed;
   };
   const first = await seedOf();
-  write('test/cluster/a.test.ts', '// edited');
+  edit('cluster/a');
   t.is(await seedOf('--resume'), first);
   t.not(await seedOf(), first);
 });
@@ -55,12 +55,12 @@ test.serial('--resume runs what has failed, has not ended or was edited, and a p
     }, 20);
     ${hangs}`;
   const files = { 'cluster/a': [''], 'cluster/b': [''], 'cluster/c': [fails], 'cluster/d': [waitsForOthers] } as const;
-  const { full: ci, runsOf, write } = smallProject(t, files);
+  const { edit, full: ci, runsOf } = smallProject(t, files);
   const runs = () => Object.keys(files).map(runsOf);
   t.is((await ci()).code, 1);
   t.deepEqual(runs(), [1, 1, 1, 1]);
 
-  write('test/cluster/b.test.ts', '// edited');
+  edit('cluster/b');
   const resumed = await ci('--resume');
   t.deepEqual([resumed.code, ...lastLines(resumed.stdout, 1), ...runs()], [0, '6 passed, 0 failed', 1, 2, 2, 2]);
   t.regex(resumed.stdout, /^This run was resumed/m);

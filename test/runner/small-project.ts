@@ -1,6 +1,6 @@
 // A small project with real ava files, our runner and `.ci/run`, for the tests of those.
 
-import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { root } from '../docs/project-files.ts';
@@ -59,6 +59,7 @@ export function smallProject(t: Scope, files: Readonly<Record<string, Attempts>>
   return {
     directory,
     write,
+    edit: (name: string) => appendFileSync(join(directory, `test/${name}.test.ts`), '// edited'),
     inside,
     run: (env: Record<string, string> = {}) => inside([process.execPath, 'test/run.ts', '--full'], env),
     check: (...args: string[]) => inside([process.execPath, join(import.meta.dirname, 'check.ts'), ...args]),

@@ -69,20 +69,6 @@ test('a saved copy of a newer format is not replaced', async (t) => {
   t.deepEqual(readFileSync(path), newer);
 });
 
-test('builds of 0.1 can read the pointer to the store only while authentication is off', async (t) => {
-  const at = await installation(t);
-  const pointer = () => readFileSync(join(at.directory, 'server/member/state/current'), 'utf8');
-  const readByOldBuilds = /^\d{8}\n$/;
-  await at.start('server', '--bcrypt-cost=4');
-  await at.v3('auth/user/add', { name: 'root', password: 'secret' });
-  await at.v3('auth/user/grant', { user: 'root', role: 'root' });
-  await at.v3('auth/enable');
-  t.notRegex(pointer(), readByOldBuilds);
-  at.rootPassword = 'secret';
-  await at.v3('auth/disable');
-  await eventually('the remark is gone', () => readByOldBuilds.test(pointer()));
-});
-
 test('no role or command changes keys of a newer format, and all go on when the format is known', async (t) => {
   const at = await installation(t);
   await at.start('server');

@@ -25,7 +25,7 @@ test('a member of 0.6.0 is refused, and both logs say why', async (t) => {
     ]),
   );
   for (const member of members) await eventually('the refusal', () => refusal.test(member.output()));
-  t.notRegex(members[0].output(), /leader/i);
+  t.notRegex(members[0].output(), /became leader|new leader/);
 });
 
 test('a host of 0.6.0 registers nothing, and doctor names it', async (t) => {

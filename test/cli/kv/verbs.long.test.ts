@@ -71,7 +71,7 @@ test('values survive, conditions hold, and bad input changes nothing', async (t)
     [2, /--all/, 'delete', '--recurse', '/'],
     [1, /@FILE/, 'import', 'keys.json'],
     [1, /entry 2: the value of b is not base64/, 'import', `[${good},{"key":"b","value":"?"}]`],
-    [1, /line 2 is not valid JSON/, 'import', `[${good},\n]`],
+    [1, /line 2: is not valid JSON/, 'import', `[${good},\n]`],
     [1, /entry 2: the flags/, 'import', `[${good},{"key":"b","flags":-1}]`],
     [1, /entry 2: it has no "key"/, 'import', `[${good},null]`],
     [1, /entry 2: b is in the namespace "x".*--prefix/, 'import', `[${good},{"key":"b","value":"","namespace":"x"}]`],

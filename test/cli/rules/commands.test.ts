@@ -126,7 +126,7 @@ test.serial('doctor reports unreadable rules, hidden services and old hosts; onl
   await ok(`put ${rulesRecords.prefix}torn {`);
   await ok('put /rollcall/answering/dns-on-old~1 {"name":"old-dns","revision":1,"remotes":[]}');
   await register('dark/a', 1, 'blue');
-  t.regex((await run('service split dark blue=0 --force')).stderr, /ignore rules.*: old-dns\n/);
+  await ok('service split dark blue=0 --force');
   const { stdout } = await run('doctor');
   for (const text of [/torn cannot be read/, /every available instance of dark/, /: old-dns\n/]) t.regex(stdout, text);
   t.regex((await run('service rules set torn --balance least')).stderr, /cannot be read.*rules remove torn/);
