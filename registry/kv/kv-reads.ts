@@ -34,6 +34,7 @@ export interface StoredRow {
   readonly value: Buffer;
   readonly createRevision: number;
   readonly modRevision: number;
+  readonly version: number;
   readonly lease: bigint;
 }
 
@@ -177,8 +178,8 @@ async function until<T>(
   }
 }
 
-function rowOf({ createRevision, key, lease, modRevision, value }: KeyValue): StoredRow {
-  return { key: key.toString('latin1'), value, createRevision, modRevision, lease };
+function rowOf({ createRevision, key, lease, modRevision, value, version }: KeyValue): StoredRow {
+  return { key: key.toString('latin1'), value, createRevision, modRevision, version, lease };
 }
 
 /** The keys after `prefix`, each cut after its first `separator`, and once. */
