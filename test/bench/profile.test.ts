@@ -39,6 +39,6 @@ test('the profile of a process shows the parts of the source', (t) => {
   const { command, prefix } = profiledRollcall(directory);
   // At the default interval of a millisecond, such a short run has only a few samples in our own
   // modules.
-  t.is(spawnSync(command, ['--cpu-prof-interval=50', ...prefix, '--help']).status, 0);
-  t.regex(describeProfiles(directory), /^(server|common|registry|access|edge|cli|bin)\b/m);
+  t.is(spawnSync(command, ['--cpu-prof-interval=50', ...prefix, '--version']).status, 0);
+  t.regex(describeProfiles(directory), /^(server|common|registry|access|host|cli|bin)\b/m);
 });

@@ -139,7 +139,7 @@ withTools('rpm', 'rpmbuild')(
     ]);
 
     t.is(sha256(readFileSync(first!)), sha256(readFileSync(second!)));
-    t.regex(stdout, /^aarch64 1700000000 localhost\n(\S+ root 1700000000 \S*rollcall\S*\n){11}$/);
+    t.regex(stdout, /^aarch64 1700000000 localhost\n(\S+ root 1700000000 \S*rollcall\S*\n){10}$/);
     t.regex(stdout, /^-rwxr-xr-x .* \/usr\/lib\/rollcall\/bin\/rollcall$/m);
   },
 );

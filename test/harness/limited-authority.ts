@@ -1,8 +1,8 @@
 // CAs as 0.3.0 and operators have made them: with dates, and with a limit on the length of paths.
 
-import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { BasicConstraints } from '@peculiar/asn1-x509';
-import { signedAgain } from '../../common/x509/issue-certificate.ts';
+import { sign, X509Certificate } from 'node:crypto';
+import { AsnConvert, OctetString } from '@peculiar/asn1-schema';
+import { BasicConstraints, Certificate, id_ce_basicConstraints, Validity } from '@peculiar/asn1-x509';
 
 export interface Limits {
   readonly fromMs: number;
@@ -11,7 +11,17 @@ export interface Limits {
 }
 
 /** The same name and key with these limits. `key` is that of its issuer, in PEM. */
-export function withLimits(pem: string, key: string, limits: Limits): string {
-  const constraints = new BasicConstraints({ cA: true, pathLenConstraint: limits.pathLength });
-  return signedAgain({ certificate: new X509Certificate(pem), key: createPrivateKey(key) }, limits, constraints);
+export function withLimits(pem: string, key: string, { fromMs, toMs, pathLength }: Limits): string {
+  const { signatureAlgorithm, tbsCertificate } = AsnConvert.parse(new X509Certificate(pem).raw, Certificate);
+  const constraints = new BasicConstraints({ cA: true, pathLenConstraint: pathLength });
+  const extension = tbsCertificate.extensions.find(({ extnID }) => extnID === id_ce_basicConstraints);
+  Object.assign(extension, { critical: true, extnValue: new OctetString(AsnConvert.serialize(constraints)) });
+  tbsCertificate.validity = new Validity({ notBefore: new Date(fromMs), notAfter: new Date(toMs) });
+  const signature = sign('sha256', Buffer.from(AsnConvert.serialize(tbsCertificate)), key);
+  const certificate = new Certificate({
+    tbsCertificate,
+    signatureAlgorithm,
+    signatureValue: new Uint8Array(signature).buffer,
+  });
+  return String(new X509Certificate(Buffer.from(AsnConvert.serialize(certificate))));
 }

@@ -191,7 +191,7 @@ withEtcd('doctor finds unreadable keys and ports on which nothing listens, and w
   t.regex(stdout, /^ok {7}cluster id: /);
   t.regex(stdout, /\nok {7}clocks: this host and the cluster agree/);
   t.regex(stdout, /\nPROBLEM {2}registry: \/rollcall\/services\/web\/web-2 cannot be read/);
-  t.regex(stdout, /\nPROBLEM {2}ports: web\/web-1 at 127\.0\.0\.1:\d+ is answered, but refuses connections/);
+  t.regex(stdout, /\nPROBLEM {2}ports: web\/web-1 at 127\.0\.0\.1:\d+ is available, but refuses connections/);
   t.regex(stdout, /\n {9}what to do: /);
   await etcdctl(etcd.endpoint, 'del', '--prefix', '/rollcall/services/');
   t.is((await runToEnd(['--endpoints', etcd.endpoint, 'doctor'])).exitCode, 0, 'warnings alone');

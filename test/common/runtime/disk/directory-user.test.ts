@@ -9,7 +9,7 @@ testUnless(missingIsolation())('a container uses a directory only if its path le
     const script = `${before}; exec 3> ${directory}/file; echo ready; exec sleep 600`;
     const holder = spawnProgram(t, ['unshare', '--mount', '--propagation=private', 'sh', '-ec', script]);
     await holder.waitFor('ready');
-    return String(holder.pid);
+    return holder.pid;
   };
 
   await holdFile(`mount -t tmpfs tmpfs ${directory}`);
