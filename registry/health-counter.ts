@@ -21,8 +21,15 @@ export interface HealthCounts {
   readonly hosts: Readonly<Record<'up' | 'failed', number>>;
 }
 
+export interface CountedRegistry {
+  readonly state: Pick<OnDemandRegistry, 'catalog' | 'freshness'>;
+  close(): void;
+}
+
 export interface HealthCounterOptions extends OnDemandRegistryOptions {
   readonly isKeeper: () => boolean;
+  /** Keeps the whole registry in this process until it is closed. Undefined if the process does not have it anyway. */
+  readonly borrowRegistry?: () => CountedRegistry | undefined;
   /** Gets undefined while the counts are not known. */
   readonly onCounts: (counts: HealthCounts | undefined) => void;
 }
@@ -57,8 +64,8 @@ export class HealthCounter {
     if (isKeeper() && startMs < this.#wantedUntilMs) this.#sources ??= followSources(this.#options);
     else this.#sources = void this.#sources?.close();
     onCounts(this.#count());
-    // A large registry takes at most a fiftieth of the time.
-    this.#task.rest(Math.min(restMsMax, 50 * (clock.monotonicMs() - startMs)));
+    // A large registry takes at most half a percent of the time.
+    this.#task.rest(Math.min(restMsMax, 200 * (clock.monotonicMs() - startMs)));
     return this.#sources && countEveryMs;
   }
 
@@ -79,15 +86,20 @@ export class HealthCounter {
   }
 }
 
-function followSources(options: OnDemandRegistryOptions) {
-  const [registry, usage] = [new OnDemandRegistry(options), new UsageCache(options)];
+function ownRegistry(options: OnDemandRegistryOptions): CountedRegistry {
+  const state = new OnDemandRegistry(options);
+  state.follow(() => {});
+  return { state, close: () => state.close() };
+}
+
+function followSources(options: HealthCounterOptions) {
+  const [registry, usage] = [options.borrowRegistry?.() ?? ownRegistry(options), new UsageCache(options)];
   const [journal, vacancies] = [new JournalFollower(options), new VacancyFollower(options)];
   const troubles = new TroubleFollower({ ...options, usage });
-  registry.follow(() => {});
   for (const follower of [journal, vacancies, troubles]) follower.start(() => {});
   return {
     facts() {
-      const [{ catalog, freshness }, { history }, nowMs] = [registry, journal, options.clock.wallMs()];
+      const [{ catalog, freshness }, { history }, nowMs] = [registry.state, journal, options.clock.wallMs()];
       history.dropOld(nowMs, (label) => catalog.service(label) !== undefined);
       const facts = { catalog, history, nowMs, troubles: troubles.current, vacancies: vacancies.current };
       return freshness === 'live' ? facts : undefined;

@@ -133,6 +133,8 @@ export class HostRegistry {
       service,
       foreignLayouts: this.foreignLayouts,
       isKeeper: () => this.#keeper.isKeeper,
+      borrowRegistry: () =>
+        this.isWhole ? { state: this.home, close: this.resolver.follow('everything') } : undefined,
       onCounts,
     });
     const direct = new DirectClients({

@@ -56,11 +56,11 @@ export class AnswerCache {
    * `key` says everything that the text depends on, except the catalog with this `version`. `build`
    * returns the text.
    */
-  get(version: number, key: string, build: () => string): CachedAnswer {
+  get(version: number, key: string, build: () => Buffer): CachedAnswer {
     if (version !== this.#version) this.#clear(version);
     const known = this.#answers.get(key);
     if (known !== undefined) return known;
-    const answer = new CachedAnswer(Buffer.from(build()));
+    const answer = new CachedAnswer(build());
     const octets = answer.plain.length + key.length;
     if (this.#octets + octets > cachedOctetsMax) this.#clear(version);
     if (octets > cachedOctetsMax) return answer;

@@ -8,6 +8,7 @@ import type { Filter } from '../../common/consul/filter-expression.ts';
 import { setJsonBody } from '../../common/port/routes/json-answer.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { jsonBytes } from '../../common/runtime/json-out.ts';
 import { SharedTurns } from '../../common/runtime/tasks/shared-turns.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { KeyValue } from '../../common/wire/api/generated/messages.ts';
@@ -134,11 +135,10 @@ export function addCatalogRoutes(
         ...ageHeaders(context, query, { ageMs: age.ageMs, lostForMs }),
       };
       context.set(headers);
-      const build = (): string => {
+      const build = (): Buffer => {
         const whole = { ...query, datacenter: state.datacenter, chosen: chosen?.selection, split, sees: view.sees };
-        const isPlainWait = query.index > 0 && !pretty && query.filter === undefined;
-        const text = isPlainWait ? read.text?.(catalog, state.name, whole, texts) : undefined;
-        return text ?? JSON.stringify(answerTo(read, catalog, state.name, whole), null, pretty ? 4 : 0);
+        const text = !pretty && query.filter === undefined ? read.text?.(catalog, state.name, whole, texts) : undefined;
+        return text === undefined ? jsonBytes(answerTo(read, catalog, state.name, whole), pretty) : Buffer.from(text);
       };
       const answer = cacheOf(catalog).get(catalog.version, keyOf(state), () =>
         query.index > 0 ? rests.build(subject, build) : build(),

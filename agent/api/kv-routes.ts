@@ -1,23 +1,25 @@
 // Consul's key-value store: /v1/kv/KEY.
 
 import type { Context } from 'koa';
+import type { Access } from '../../access/acl/access.ts';
 import { type Need, toRead, toWrite } from '../../access/acl/rights.ts';
 import { keyLabel, reads, writes } from '../../access/acl/route-needs.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
-import { jsonList } from '../../common/runtime/json-list.ts';
-import { levelOf, type ReadOptions } from '../../registry/kv/kv-reads.ts';
+import { jsonBytes } from '../../common/runtime/json-out.ts';
+import type { ReadOptions } from '../../registry/kv/kv-reads.ts';
 import type { KvOperation, KvVerb } from '../../registry/kv/run-operations.ts';
 import type { KvEntry } from '../../registry/records/kv/kv-entry.ts';
 import { dataKey } from '../../registry/records/kv/kv-records.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
-import type { KvEntries } from '../kv/kv-store.ts';
+import { consulEntry } from '../kv/kv-shapes.ts';
+import type { KvEntries, KvTree } from '../kv/kv-store.ts';
+import type { TreeReader } from '../kv/tree-listing.ts';
 import { Refusal } from '../refusal.ts';
 import { callerOf } from '../requests/caller.ts';
 import { cleanPathOrRedirect } from '../requests/clean-path.ts';
 import { readBody } from '../requests/json-body.ts';
 import { answerJson, askedKv, clientSignal, type KvRoutesOptions, setIndex } from '../requests/kv-answers.ts';
-import { consulEntry, keyText } from '../requests/kv-shapes.ts';
-import { KvWaits, ofEntries } from '../requests/kv-waits.ts';
+import { type Indexed, KvWaits, ofEntries, ofTree } from '../requests/kv-waits.ts';
 import { first, readQuery } from '../requests/read-query.ts';
 
 const root = '/v1/kv/';
@@ -29,21 +31,8 @@ export function addKvRoutes(router: Routes, { kv, polls, bodies }: KvRoutesOptio
     if (context.method === 'HEAD') return next();
     const key = keyIn(context);
     if (key === undefined) return;
-    const { keys, recurse } = context.query;
-    const isTree = keys !== undefined || recurse !== undefined;
-    if (!isTree) requireKey(key);
-    const read = (reading: ReadOptions): Promise<KvEntries> => {
-      if (keys === undefined) return isTree ? kv.store.tree(key, reading) : kv.store.key(key, reading);
-      return readNames(context, kv, key, reading);
-    };
-    // A single key is shown or refused. Its index stays its `ModifyIndex`, because clients pass it to `?cas`.
-    const asked = { key: dataKey(key), isTree, isFiltered: isTree, read, ...ofEntries };
-    const { ageMs, answer, index } = await askedKv(kv.node, () => waits.answer(context, asked));
-    await callerOf(context).whenKnown();
-    const entries = callerOf(context).visible(context, answer.entries, (entry) => toRead('key', keyLabel(entry.key)));
-    setIndex(context, index, ageMs);
-    if (keys !== undefined) answerNames(context, key, { ...answer, entries });
-    else answerEntries(context, { ...answer, entries }, !isTree);
+    const isTree = context.query.keys !== undefined || context.query.recurse !== undefined;
+    return (isTree ? answerTree : answerKey)(context, key, { kv, waits });
   });
   router.put('/v1/kv{/*key}', writes('per change'), async (context) => {
     const key = keyIn(context);
@@ -66,14 +55,64 @@ export function addKvRoutes(router: Routes, { kv, polls, bodies }: KvRoutesOptio
   });
 }
 
-/** A folder is listed if the client may see any of its keys, so folders are skipped only while it sees all. */
-async function readNames(context: Context, kv: ConsulKv, prefix: string, reading: ReadOptions): Promise<KvEntries> {
-  const seesAll = (): boolean => {
-    const { access } = callerOf(context);
-    return access.mode === 'off' || access.has({ ...toRead('key', keyLabel(prefix)), isTree: true });
-  };
-  const folded = seesAll() ? await kv.store.names(prefix, reading, separatorIn(context)) : undefined;
-  return folded !== undefined && seesAll() ? folded : kv.store.names(prefix, reading);
+interface Sources {
+  readonly kv: ConsulKv;
+  readonly waits: KvWaits;
+}
+
+/** A single key is shown or refused. Its index stays its `ModifyIndex`, because clients pass it to `?cas`. */
+async function answerKey(context: Context, key: string, { kv, waits }: Sources): Promise<void> {
+  requireKey(key);
+  const read = (reading: ReadOptions): Promise<KvEntries> => kv.store.key(key, reading);
+  const asked = { key: dataKey(key), isTree: false, isFiltered: false, read, ...ofEntries };
+  const { ageMs, answer, index } = await askedKv(kv.node, () => waits.answer(context, asked));
+  await callerOf(context).whenKnown();
+  const [entry] = callerOf(context).visible(context, answer.entries, () => toRead('key', keyLabel(key)));
+  setIndex(context, index, ageMs);
+  if (entry === undefined) {
+    answerNothing(context);
+  } else if (context.query.raw !== undefined) {
+    // A browser must never run what somebody has stored.
+    context.set({ 'Content-Security-Policy': 'sandbox', 'X-Content-Type-Options': 'nosniff' });
+    context.type = 'text/plain';
+    context.body = entry.value;
+  } else if (context.query.pretty === undefined) {
+    context.type = 'application/json';
+    context.body = texts.getOrInsertComputed(entry, () => jsonBytes([consulEntry(entry)]));
+  } else {
+    answerJson(context, [consulEntry(entry)]);
+  }
+}
+
+/** Clients that wake together get the same entry. Thousands of copies would not fit into memory. */
+const texts = new WeakMap<KvEntry, Buffer>();
+
+async function answerTree(context: Context, prefix: string, { kv, waits }: Sources): Promise<void> {
+  const caller = callerOf(context);
+  const separator = context.query.keys === undefined ? undefined : separatorIn(context);
+  const question = { prefix, separator, isPretty: context.query.pretty !== undefined };
+  const read = (reading: ReadOptions): Promise<KvTree> =>
+    kv.store.tree({ ...question, reader: readerOf(caller.access, prefix) }, reading);
+  const asked = { key: dataKey(prefix), isTree: true, isFiltered: true, read, ...ofTree };
+  let result: Indexed<KvTree>;
+  // The rights may change while the tree is read.
+  do {
+    await caller.whenKnown();
+    result = await askedKv(kv.node, () => waits.answer(context, asked));
+  } while (result.answer.reader !== readerOf(caller.view(), prefix)?.name);
+  const { ageMs, answer, index } = result;
+  if (answer.hasHidden) caller.markFiltered(context);
+  setIndex(context, index, ageMs);
+  // As in Consul, only the names of the root may be an empty list.
+  if (answer.isEmpty && (separator === undefined || prefix !== '')) return answerNothing(context);
+  context.type = 'application/json';
+  context.body = answer.json;
+}
+
+/** Undefined for a client that sees the whole tree. */
+function readerOf(access: Access, prefix: string): TreeReader | undefined {
+  if (access.mode === 'off' || access.has({ ...toRead('key', keyLabel(prefix)), isTree: true })) return undefined;
+  return { name: `${access.mode} ${access.rules?.digest}`, sees: (key) => access.sees(toRead('key', keyLabel(key))) };
 }
 
 /** A tree is filtered instead. */
@@ -99,48 +138,6 @@ async function change(
   const [failure] = (await askedKv(kv.node, () => kv.store.run(operations, { signal }))).failures;
   if (failure?.isInvalidSession) throw new Refusal(500, `the lock was not changed: ${failure.problem}`);
   return failure === undefined;
-}
-
-function answerEntries(context: Context, { entries }: KvEntries, isSingle: boolean): void {
-  const [entry] = entries;
-  if (entry === undefined) {
-    answerNothing(context);
-  } else if (isSingle && context.query.raw !== undefined) {
-    // A browser must never run what somebody has stored.
-    context.set({ 'Content-Security-Policy': 'sandbox', 'X-Content-Type-Options': 'nosniff' });
-    context.type = 'text/plain';
-    context.body = entry.value;
-  } else if (context.query.pretty === undefined) {
-    context.type = 'application/json';
-    context.body = sharedText(entries);
-  } else {
-    answerJson(context, entries.map(toConsul));
-  }
-}
-
-/**
- * Clients that wake together get the same entries. Thousands of copies would not fit into memory.
- */
-const texts = new WeakMap<KvEntries['entries'], Buffer>();
-
-function sharedText(entries: KvEntries['entries']): Buffer {
-  return texts.getOrInsertComputed(entries, () => jsonList(entries, toConsul));
-}
-
-function toConsul(entry: KvEntry): Record<string, unknown> {
-  return consulEntry(entry);
-}
-
-/**
- * With a separator, keys are cut after its first occurrence that follows the prefix, and each is
- * listed once.
- */
-function answerNames(context: Context, prefix: string, { entries }: KvEntries): void {
-  if (entries.length === 0 && prefix !== '') {
-    answerNothing(context);
-    return;
-  }
-  answerJson(context, levelOf(entries, prefix, separatorIn(context)).map(keyText));
 }
 
 /** In latin1. Consul also accepts the spelling of its first releases. */

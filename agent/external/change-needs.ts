@@ -3,8 +3,7 @@
 
 import { type Need, toWrite } from '../../access/acl/rights.ts';
 import { givenNameOf, type Instance } from '../../registry/records/instances/instance.ts';
-import { formatNode } from '../../registry/records/nodes/node.ts';
-import type { ExternalNode, ExternalRegistration, ExternalRemoval } from './external-node.ts';
+import { changesNode, type ExternalNode, type ExternalRegistration, type ExternalRemoval } from './external-node.ts';
 
 const toChange = (instance: Instance): Need => toWrite('service', givenNameOf(instance));
 
@@ -23,13 +22,15 @@ export function changeNeeds(
   name: string,
   { after, before }: Record<'before' | 'after', ExternalNode>,
 ): readonly Need[] {
-  const [old, next] = [before, after].map(({ node }) => node && formatNode(node));
   const ownChecks = (instance: Instance | undefined): string =>
     JSON.stringify(instance?.checks.filter(({ ofNode }) => !ofNode) ?? null);
   const changed = [...before.instances.values()].filter(
     (it) => ownChecks(it) !== ownChecks(after.instances.get(it.id)),
   );
-  return [...(old === next ? [] : [toWrite('node', before.node?.name ?? name)]), ...changed.map(toChange)];
+  return [
+    ...(changesNode({ before, after }) ? [toWrite('node', before.node?.name ?? name)] : []),
+    ...changed.map(toChange),
+  ];
 }
 
 /** That of the service whose instance or check is removed, or else that of the node. */

@@ -50,6 +50,10 @@ export function hasAgent({ node }: ExternalNode): boolean {
   return node !== undefined && node.external === undefined;
 }
 
+export function changesNode({ after, before }: Record<'before' | 'after', ExternalNode>): boolean {
+  return (before.node && formatNode(before.node)) !== (after.node && formatNode(after.node));
+}
+
 export type RegistrationResult =
   /** `ignored`: the fields of the request that have no effect on a node with an agent. */
   | { readonly after: ExternalNode; readonly ignored: readonly string[] }

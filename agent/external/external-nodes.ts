@@ -20,7 +20,7 @@ import { Refusal } from '../refusal.ts';
 import type { Permit } from '../sources/local-needs.ts';
 import type { CatalogRoom } from './catalog-room.ts';
 import { changeNeeds, namedNeeds, removalNeeds } from './change-needs.ts';
-import { type ExternalNode, withoutRemoved, withRegistration } from './external-node.ts';
+import { changesNode, type ExternalNode, withoutRemoved, withRegistration } from './external-node.ts';
 import { readExternalRegistration, readExternalRemoval } from './read-external.ts';
 import { type HolderSources, removalProblem } from './running-holder.ts';
 import { changeOf, type NodeChange, readStoredNode, type StoredNode } from './stored-node.ts';
@@ -62,7 +62,9 @@ export class ExternalNodes {
   async register(body: unknown, by: string, permit: Permit): Promise<void> {
     const ignored: Problem[] = [];
     const registration = readBody(body, readExternalRegistration, ignored);
-    await this.#change(registration.name, noteBy(by, this.#options.node, false), (before) => {
+    const named = [registration.service?.id ?? '', ...registration.checks.map(({ serviceId }) => serviceId)];
+    const subject = { name: registration.name, ids: new Set(named) };
+    await this.#change(subject, noteBy(by, this.#options.node, false), (before) => {
       permit(...namedNeeds(before, registration));
       const outcome = withRegistration(before, registration, this.#options.clock.wallMs());
       if ('problem' in outcome) throw new Refusal(outcome.isOfAgent ? 409 : 400, outcome.problem);
@@ -79,7 +81,8 @@ export class ExternalNodes {
     if (removal.serviceId === undefined && removal.checkId === undefined) {
       await this.#forget(removal.name, (name) => permit(toWrite('node', name)));
     }
-    await this.#change(removal.name, noteBy(by, this.#options.node, true), async (before) => {
+    const ids = removal.serviceId === undefined ? undefined : new Set([removal.serviceId]);
+    await this.#change({ name: removal.name, ids }, noteBy(by, this.#options.node, true), async (before) => {
       const orElse = toWrite('node', before.node?.name ?? removal.name);
       permit(...removalNeeds(before, removal).map((need) => ({ ...need, orElse })));
       const problem = await removalProblem(this.#options, before, removal).catch((error) =>
@@ -104,8 +107,9 @@ export class ExternalNodes {
     await registry.reached(revision + 1, shownWithinMs);
   }
 
+  /** `ids`: the instances that the change names. The others are read only if the node changes, which they inherit from. */
   async #change(
-    name: string,
+    { name, ids }: { readonly name: string; readonly ids: ReadonlySet<string> | undefined },
     note: ChangeNote,
     change: (before: StoredNode) => MaybePromise<ExternalNode>,
   ): Promise<void> {
@@ -113,8 +117,15 @@ export class ExternalNodes {
     const exhausted = (): Error => new Refusal(500, `Node: ${name} is being changed by others; try again`);
     await retryOnConflict({ attemptsMax, exhausted }, async () => {
       const catalog = await registry.current();
-      const before = await readStoredNode(service, catalog, name).catch((error) => this.#refuse(error, { name }));
-      const after = await change(before);
+      const plan = async (only?: ReadonlySet<string>) => {
+        const before = await readStoredNode(service, catalog, name, only).catch((error) =>
+          this.#refuse(error, { name }),
+        );
+        return { before, after: await change(before) };
+      };
+      const part = await plan(ids);
+      const isEnough = ids === undefined || !changesNode(part) || catalog.membersOn(name).length === 0;
+      const { after, before } = isEnough ? part : await plan();
       const parts = changeOf(before, after);
       // Without the cluster, nobody knows whether it is still so.
       if (parts.success.length === 0 && registry.lostForMs > 0) this.#refuse('it is not reachable', { name });

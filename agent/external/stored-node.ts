@@ -23,18 +23,22 @@ export interface StoredNode extends ExternalNode {
 }
 
 /** For reads, which need no cluster: the node as the catalog shows it. It cannot be changed. */
-export function listedNode(catalog: Catalog, name: string): StoredNode {
+export function listedNode(catalog: Catalog, name: string, members = membersOn(catalog, name)): StoredNode {
   const node = catalog.node(name);
-  const members = membersOn(catalog, name);
   const instances = new Map([...members.values()].map(({ instance }) => [instance.id, instance]));
   const revisions = new Map<string, Revisions>(node === undefined ? members : [...members, [nodeKey(node.name), node]]);
   return { node, instances, held: [], keys: new Map(), revisions };
 }
 
-/** Rejects with the error of the cluster. */
-export async function readStoredNode(service: Service, catalog: Catalog, name: string): Promise<StoredNode> {
-  const { node: known, revisions: listed } = listedNode(catalog, name);
-  const members = membersOn(catalog, name);
+/** With `ids`, it has only these of the node's instances. Rejects with the error of the cluster. */
+export async function readStoredNode(
+  service: Service,
+  catalog: Catalog,
+  name: string,
+  ids?: ReadonlySet<string>,
+): Promise<StoredNode> {
+  const members = membersOn(catalog, name, ids);
+  const { node: known, revisions: listed } = listedNode(catalog, name, members);
   const keys = await readKeys(service, [...listed.keys()]);
   const instances = new Map<string, Instance>();
   const held: Instance[] = [];
@@ -64,8 +68,10 @@ function failedNode(catalog: Catalog, name: string, held: readonly Instance[]): 
 }
 
 /** By key. */
-function membersOn(catalog: Catalog, name: string): ReadonlyMap<string, InstanceEntry> {
-  const members = catalog.membersOn(name).filter(({ instance }) => instance.node.toLowerCase() === name.toLowerCase());
+function membersOn(catalog: Catalog, name: string, ids?: ReadonlySet<string>): ReadonlyMap<string, InstanceEntry> {
+  const members = catalog
+    .membersOn(name)
+    .filter(({ instance }) => ids?.has(instance.id) !== false && instance.node.toLowerCase() === name.toLowerCase());
   return new Map(members.map((member) => [instanceKey(member.instance.service, member.instance.slot), member]));
 }
 

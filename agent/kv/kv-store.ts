@@ -15,7 +15,7 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { noParts, remove } from '../../common/wire/api/txn.ts';
 import { type Change, changeRequest, partsMax, stateAtWrite } from '../../registry/kv/change-request.ts';
 import { type ChangeBasis, KeepingWrites } from '../../registry/kv/keeping-writes.ts';
-import { entryOf, type ReadOptions, type Rows, readEntryTree, readKeys, readTree } from '../../registry/kv/kv-reads.ts';
+import { eachPage, entryOf, type ReadOptions, readKeys, readTree } from '../../registry/kv/kv-reads.ts';
 import {
   isReadOperation,
   isTree,
@@ -31,6 +31,7 @@ import { restoreDroppedLocks } from './dropped-locks.ts';
 import type { EndedLocks } from './ended-locks.ts';
 import type { RecentDeletions } from './recent-deletions.ts';
 import { holderOf, readSession, type Session } from './session.ts';
+import { type TreeAnswer, TreeListing, type TreeQuestion } from './tree-listing.ts';
 
 /** Attempts to change keys that other clients write all the time. */
 const attemptsMax = 100;
@@ -66,13 +67,17 @@ export interface KvEntries {
   readonly ended?: readonly string[];
 }
 
+export type KvTree = TreeAnswer & Omit<KvEntries, 'entries'>;
+
+type Read<T> = (reading: ReadOptions) => Promise<T | undefined>;
+
 interface ReadState extends KvState, ChangeBasis {
   readonly leases: ReadonlyMap<string, bigint>;
 }
 
 /** A read that several requests share. It ends when all their clients have left. */
 interface PlannedRead {
-  readonly entries: Promise<KvEntries>;
+  readonly answer: Promise<unknown>;
   readonly unwanted: AbortController;
   clients: number;
 }
@@ -91,25 +96,24 @@ export class KvStore {
 
   /** By default, with every write that was acknowledged before. Keys are in latin1. */
   key(key: string, reading: ReadOptions = {}): Promise<KvEntries> {
-    const read = async (shared: ReadOptions): Promise<Rows<KvEntry>> => {
+    return this.#shared(`key ${key}`, reading, async (shared) => {
       const { revision, rows } = await readKeys(this.#options.service, [dataKey(key)], shared);
-      return { revision, rows: rows.map(entryOf) };
-    };
-    return this.#shared(`key ${key}`, reading, (shared) => this.#settled(read, shared));
+      const settled = await this.#withoutEnded(rows.map(entryOf), shared);
+      return settled && { ...settled, revision };
+    });
   }
 
-  /** Ordered by key. Rejects with a TreeTooLargeError. */
-  tree(prefix: string, reading: ReadOptions = {}): Promise<KvEntries> {
-    const read = (shared: ReadOptions): Promise<Rows<KvEntry>> => readEntryTree(this.#options.service, prefix, shared);
-    return this.#shared(`tree ${prefix}`, reading, (shared) => this.#settled(read, shared));
-  }
-
-  /** Like `tree`, without values, flags and locks. With a separator, it may leave out keys within folders. */
-  names(prefix: string, reading: ReadOptions = {}, separator = ''): Promise<KvEntries> {
-    return this.#shared(`names ${JSON.stringify(separator)} ${prefix}`, reading, async (shared) => {
-      const options = { ...shared, keysOnly: true, separator };
-      const { rows, revision } = await readEntryTree(this.#options.service, prefix, options);
-      return { entries: rows, revision };
+  /** Rejects with a TreeTooLargeError. */
+  tree(question: TreeQuestion, reading: ReadOptions = {}): Promise<KvTree> {
+    const { isPretty, prefix, reader, separator } = question;
+    // A folder is listed if the client may see any of its keys, so folders are skipped only if it sees all.
+    const asked = { keysOnly: separator !== undefined, separator: (reader === undefined && separator) || '' };
+    return this.#shared(JSON.stringify([prefix, separator, isPretty, reader?.name]), reading, async (shared) => {
+      const listing = new TreeListing(question);
+      const options = { ...shared, ...asked };
+      const revision = await eachPage(this.#options.service, dataKey(prefix), options, (page) => listing.add(page));
+      const settled = await this.#withoutEnded(listing.locked, shared);
+      return settled && { ...listing.answer(settled.entries), ended: settled.ended ?? [], revision };
     });
   }
 
@@ -240,16 +244,6 @@ export class KvStore {
     }
   }
 
-  /** Reads until no key is locked by a session that has ended. */
-  async #settled(read: (reading: ReadOptions) => Promise<Rows<KvEntry>>, reading: ReadOptions): Promise<KvEntries> {
-    for (let reads = 0; reads < readsMax; reads++) {
-      const { rows, revision } = await read(reading);
-      const settled = await this.#withoutEnded(rows, reading);
-      if (settled !== undefined) return { ...settled, revision };
-    }
-    throw new Error(endingLocks);
-  }
-
   /**
    * Frees the locks of sessions that have ended; if there were any, resolves with undefined. A stale
    * read cannot write, and neither can one from a full store, so they get the entries as they will be.
@@ -284,14 +278,11 @@ export class KvStore {
     };
   }
 
-  async #shared(
-    subject: string,
-    { isStale = false, signal }: ReadOptions,
-    read: (reading: ReadOptions) => Promise<KvEntries>,
-  ): Promise<KvEntries> {
+  /** `read` resolves with undefined if it has freed locks, and is then repeated. `subject` determines its type. */
+  async #shared<T>(subject: string, { isStale = false, signal }: ReadOptions, read: Read<T>): Promise<T> {
     signal?.throwIfAborted();
     const name = `${isStale} ${subject}`;
-    const planned = this.#planned.get(name) ?? this.#plan(name, (shared) => read({ isStale, signal: shared }));
+    const planned = this.#planned.get(name) ?? this.#plan(name, isStale, read);
     const leave = (): void => {
       if (--planned.clients > 0) return;
       if (this.#planned.get(name) === planned) this.#planned.delete(name);
@@ -300,24 +291,33 @@ export class KvStore {
     planned.clients++;
     signal?.addEventListener('abort', leave);
     try {
-      return await planned.entries;
+      return (await planned.answer) as T;
     } finally {
       signal?.removeEventListener('abort', leave);
     }
   }
 
-  #plan(name: string, read: (signal: AbortSignal) => Promise<KvEntries>): PlannedRead {
+  #plan(name: string, isStale: boolean, read: Read<unknown>): PlannedRead {
     const unwanted = new AbortController();
-    const entries = new Promise<KvEntries>((resolve, reject) => {
+    const answer = new Promise((resolve, reject) => {
       this.#options.clock.atTurnEnd(() => {
         if (this.#planned.get(name) === planned) this.#planned.delete(name);
-        read(unwanted.signal).then(resolve, reject);
+        untilSettled(read, { isStale, signal: unwanted.signal }).then(resolve, reject);
       });
     });
-    const planned: PlannedRead = { entries, unwanted, clients: 0 };
+    const planned: PlannedRead = { answer, unwanted, clients: 0 };
     this.#planned.set(name, planned);
     return planned;
   }
+}
+
+/** Reads until no key is locked by a session that has ended. */
+async function untilSettled<T>(read: Read<T>, reading: ReadOptions): Promise<T> {
+  for (let reads = 0; reads < readsMax; reads++) {
+    const answer = await read(reading);
+    if (answer !== undefined) return answer;
+  }
+  throw new Error(endingLocks);
 }
 
 function withRevision(outcome: KvOutcome, revision: number): KvOutcome {

@@ -23,7 +23,8 @@ import {
   serviceEntry,
 } from './catalog-shapes.ts';
 import { type ReadQuery, readOption } from './read-query.ts';
-import type { RowText, RowTexts } from './row-texts.ts';
+import { keptRowsMin, type RowText, type RowTexts } from './row-texts.ts';
+import { serviceTags } from './service-tags.ts';
 
 export interface CatalogQuery extends ReadQuery {
   /** The name of the catalog's datacenter, for the answer. */
@@ -48,8 +49,8 @@ export interface CatalogRead {
   /** `answer` applies the filter of the query; otherwise it applies to the rows of the answer. */
   readonly filters?: 'itself';
   answer(catalog: Catalog, name: string, query: CatalogQuery): unknown;
-  /** The answer without a filter as JSON, from rows that may be known already. */
-  text?(catalog: Catalog, name: string, query: CatalogQuery, texts: RowTexts): string;
+  /** The answer without a filter as JSON, from rows that may be known already. Undefined if they are not worth keeping. */
+  text?(catalog: Catalog, name: string, query: CatalogQuery, texts: RowTexts): string | undefined;
 }
 
 interface Entry {
@@ -62,7 +63,16 @@ export const catalogReads: readonly CatalogRead[] = [
     path: 'catalog/services',
     wakes: ['definitions'],
     filters: 'itself',
-    answer: (catalog, _, query) => serviceTags(catalog, query),
+    answer(catalog, _, query) {
+      const { datacenter, filter, nodeMeta, sees } = query;
+      // Filters apply to the instances, as `catalog/service` shows them.
+      const isChosen = (member: InstanceEntry): boolean => {
+        const node = nodeOf(catalog, member);
+        return hasMeta(node, query) && (filter?.(catalogServiceEntry(member, node, datacenter)) ?? true);
+      };
+      const isSeen = (service: string): boolean => sees?.(toRead('service', service, datacenter)) ?? true;
+      return serviceTags(catalog, isSeen, nodeMeta.length === 0 && filter === undefined ? undefined : isChosen);
+    },
   },
   {
     path: 'catalog/nodes',
@@ -114,12 +124,13 @@ export const catalogReads: readonly CatalogRead[] = [
     answer: (catalog, name, query) =>
       healthRows(catalog, name, query, (entry) => healthRow(entry, query.datacenter)).map(({ row }) => row),
     text(catalog, name, query, texts) {
-      const { datacenter } = query;
+      const { datacenter, index } = query;
+      if (index === 0 && (catalog.service(labelOf(name))?.size ?? 0) < keptRowsMin) return undefined;
       const build = (entry: Entry): RowText => {
         const { isPassing, row } = healthRow(entry, datacenter);
         return { isPassing, text: JSON.stringify(row) };
       };
-      const rows = healthRows(catalog, name, query, (entry) => texts.get({ ...entry, datacenter }, () => build(entry)));
+      const rows = healthRows(catalog, name, query, (entry) => texts.get(entry, datacenter, build));
       return `[${rows.map(({ text }) => text).join()}]`;
     },
   },
@@ -303,33 +314,6 @@ function hasMeta({ meta }: CatalogNode, { nodeMeta }: CatalogQuery): boolean {
 
 function entriesFrom(catalog: Catalog, members: readonly InstanceEntry[], failed: readonly InstanceEntry[]): Entry[] {
   return [...members.map((member) => entry(catalog, member)), ...failed.map((member) => failedEntry(catalog, member))];
-}
-
-/** Filters apply to the instances, as `catalog/service` shows them. */
-function serviceTags(catalog: Catalog, query: CatalogQuery): Record<string, readonly string[]> {
-  const { filter = () => true } = query;
-  const isChosen = (member: InstanceEntry): boolean => {
-    const node = nodeOf(catalog, member);
-    return hasMeta(node, query) && filter(catalogServiceEntry(member, node, query.datacenter));
-  };
-  const isWhole = query.nodeMeta.length === 0 && query.filter === undefined;
-  const tagsOf = new Map<string, Set<string>>();
-  const groups = [
-    ...Array.from(catalog.services(), (service) => service.whole().members()),
-    catalog.failed.instances(),
-  ];
-  for (const members of groups) {
-    for (const member of members) {
-      const { service: name, tags } = member.instance;
-      const isHidden = query.sees?.(toRead('service', givenNameOf(member.instance), query.datacenter)) === false;
-      if (isHidden || (!isWhole && !isChosen(member))) continue;
-      const known = tagsOf.get(name) ?? new Set();
-      for (const tag of tags) known.add(tag);
-      tagsOf.set(name, known);
-    }
-  }
-  const rows = [...tagsOf].sort(([a], [b]) => compareText(a, b));
-  return Object.fromEntries(rows.map(([name, tags]) => [name, [...tags].sort(compareText)]));
 }
 
 function recordedNodes(catalog: Catalog, query: CatalogQuery): readonly CatalogNode[] {

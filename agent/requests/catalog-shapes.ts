@@ -132,8 +132,8 @@ function place(instance: Instance, node: CatalogNode): { readonly Address: strin
 }
 
 /** The checks of the instance itself. */
-export function serviceChecks({ instance, ...member }: InstanceRow, node: CatalogNode): readonly CatalogCheck[] {
-  const { id, service, tags, status, checks } = instance;
+export function serviceChecks(member: InstanceRow, node: CatalogNode): readonly CatalogCheck[] {
+  const { id, service, tags, status, checks } = member.instance;
   const own = { ServiceID: id, ServiceName: service, ServiceTags: tags };
   const entry = (check: InstanceCheck): CatalogCheck => checkEntry(node, member, check, own);
   const entries = checks.filter(({ ofNode }) => ofNode !== true).map(entry);
@@ -169,6 +169,7 @@ function checkEntry(
   service: CheckedService,
 ): CatalogCheck {
   const isMaintenance = check.type === maintenanceType;
+  // Written out, because spreading takes longer than the rest, for each check of the registry.
   return {
     Node: node.name,
     CheckID: check.id,
@@ -176,12 +177,15 @@ function checkEntry(
     Status: check.status,
     Notes: isMaintenance ? check.output : (check.notes ?? ''),
     Output: isMaintenance ? '' : check.output,
-    ...service,
+    ServiceID: service.ServiceID,
+    ServiceName: service.ServiceName,
+    ServiceTags: service.ServiceTags,
     Type: check.type ?? '',
     Interval: check.interval ?? '',
     Timeout: check.timeout ?? '',
     Definition: check.definition ?? {},
-    ...indexes(revisions),
+    CreateIndex: revisions.createRevision,
+    ModifyIndex: revisions.modRevision,
   };
 }
 

@@ -4,6 +4,7 @@
 import type { Context } from 'koa';
 import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { jsonText } from '../../common/runtime/json-out.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import { TreeTooLargeError } from '../../registry/kv/kv-reads.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
@@ -42,7 +43,7 @@ export function setIndex(context: Context, index: number, ageMs = 0, hasLeader =
 
 export function answerJson(context: Context, value: unknown): void {
   context.type = 'application/json';
-  context.body = JSON.stringify(value, undefined, context.query.pretty === undefined ? 0 : 4);
+  context.body = jsonText(value, context.query.pretty !== undefined);
 }
 
 /** Asks the cluster; its errors become refusals. */

@@ -6,7 +6,7 @@ import { withDeadline } from '../../common/runtime/at-most.ts';
 import type { ReadOptions } from '../../registry/kv/kv-reads.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
 import type { Topic } from '../kv/kv-changes.ts';
-import type { KvEntries } from '../kv/kv-store.ts';
+import type { KvEntries, KvTree } from '../kv/kv-store.ts';
 import type { Sessions } from '../kv/session-store.ts';
 import type { Aged } from '../kv/stale-reads.ts';
 import { callerOf } from './caller.ts';
@@ -40,6 +40,11 @@ export const ofEntries: Pick<KvRead<KvEntries>, 'modified' | 'isLocked' | 'isSma
   modified: ({ entries }) => entries.map(({ modifyIndex }) => modifyIndex),
   isLocked: ({ entries }) => entries.some(({ holder }) => holder !== undefined),
   isSmall: ({ entries }) => entries.length === 1 && entries[0]!.value.length <= smallBytesMax,
+};
+
+export const ofTree: Pick<KvRead<KvTree>, 'modified' | 'isLocked'> = {
+  modified: ({ lastModified }) => (lastModified === 0 ? [] : [lastModified]),
+  isLocked: ({ isLocked }) => isLocked,
 };
 
 export const ofSessions: Pick<KvRead<Sessions>, 'modified' | 'isLocked'> = {

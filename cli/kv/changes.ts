@@ -2,12 +2,13 @@
 
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { formatSize } from '../../common/runtime/units.ts';
+import { keyText } from '../../registry/records/kv/kv-records.ts';
 import { failure } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, integerFlag, textFlag, type Verb } from '../verb.ts';
 import { type Exported, type Import, importLimits, parseExport } from './export-file.ts';
-import { changeKeys, isReachable, keyText, operation, readEntries, valueBytesMax } from './key-store.ts';
+import { changeKeys, isReachable, operation, readEntries, valueBytesMax } from './key-store.ts';
 import { base64In, dataOf, expectedIndex, flagsIn, keyOf } from './kv-arguments.ts';
 import { printKv } from './kv-output.ts';
 

@@ -6,14 +6,19 @@ import { decodeText } from '../../common/files/user-file.ts';
 import { isMapping } from '../../common/runtime/parsed-values.ts';
 import { formatSize } from '../../common/runtime/units.ts';
 import type { KvEntry } from '../../registry/records/kv/kv-entry.ts';
+import { keyText } from '../../registry/records/kv/kv-records.ts';
 import { quoted } from '../../registry/records/names/dns-label.ts';
 import { jsonString } from '../format/go-json.ts';
-import { keyText, valueBytesMax } from './key-store.ts';
+import { valueBytesMax } from './key-store.ts';
 import { base64In, flagsIn } from './kv-arguments.ts';
 
 export type Exported = Pick<KvEntry, 'flags' | 'key' | 'value'>;
 
 export const importLimits = { bytes: 64 * 1024 * 1024, keys: 100_000 } as const;
+
+const tooLarge = `more than ${formatSize(importLimits.bytes)}; import it in parts`;
+const noKey = 'it has no "key"';
+const tooMany = `more than ${importLimits.keys} keys; import it in parts`;
 
 export function exportText(entries: readonly Exported[]): string {
   const items = entries.map(
@@ -21,6 +26,22 @@ export function exportText(entries: readonly Exported[]): string {
       `\t{\n\t\t"key": ${jsonString(keyText(key))},\n\t\t"flags": ${flags},\n\t\t"value": "${value.toString('base64')}"\n\t}`,
   );
   return items.length === 0 ? '[]\n' : `[\n${items.join(',\n')}\n]\n`;
+}
+
+/** `bytes`: the export of these entries. */
+export function whyNotImportable(entries: readonly Exported[], bytes: Buffer): string | undefined {
+  if (bytes.length > importLimits.bytes) return tooLarge;
+  if (entries.length > importLimits.keys) return tooMany;
+  const at = entries.findIndex((entry) => whyUnfit(entry) !== undefined);
+  return at < 0 ? undefined : `entry ${at + 1}: ${whyUnfit(entries[at]!)}`;
+}
+
+/** Clients of etcd can store what Consul's API refuses. */
+function whyUnfit({ key, value }: Exported): string | undefined {
+  if (key === '') return noKey;
+  if (key.startsWith('/')) return `the key ${keyText(key)} begins with a slash`;
+  if (value.length <= valueBytesMax) return undefined;
+  return `the value of ${keyText(key)} has more than ${formatSize(valueBytesMax)}`;
 }
 
 export interface Import {
@@ -35,12 +56,11 @@ const warningsMax = 10;
 
 /** Throws an Error that names the entry, but never quotes a value. Of two entries for a key, the later one counts. */
 export function parseExport(bytes: Buffer, prefix: string): Import {
-  if (bytes.length > importLimits.bytes)
-    throw new Error(`more than ${formatSize(importLimits.bytes)}; import it in parts`);
+  if (bytes.length > importLimits.bytes) throw new Error(tooLarge);
   const text = decodeText(bytes);
   const list = text.trimStart().startsWith('[') ? parsed(text) : undefined;
   if (!Array.isArray(list)) throw new Error('expected a JSON list, as "kv export" writes it; name a file as @FILE');
-  if (list.length > importLimits.keys) throw new Error(`more than ${importLimits.keys} keys; import it in parts`);
+  if (list.length > importLimits.keys) throw new Error(tooMany);
   const entries = new Map<string, Exported>();
   /** By subject, so that a field of all entries is named once. */
   const warnings = new Map<string, string>();
@@ -72,7 +92,7 @@ function entryIn(
   others: readonly string[],
   prefix: string,
 ): Exported | string {
-  if (typeof fields.key !== 'string' || fields.key === '') return 'it has no "key"';
+  if (typeof fields.key !== 'string' || fields.key === '') return noKey;
   if (/\p{Cs}/u.test(fields.key)) return 'its key is not valid Unicode';
   const scope = otherScope((name) => fields[name]);
   if (scope !== undefined) {
@@ -86,11 +106,9 @@ function entryIn(
   const flags = flagsIn(typeof fields.flags === 'object' && fields.flags ? '' : String(fields.flags ?? 0));
   const encoded = fields.value ?? '';
   const value = typeof encoded === 'string' ? base64In(encoded) : undefined;
-  if (key.startsWith('/')) return `the key ${fields.key} begins with a slash`;
   if (flags === undefined) return `the flags of ${fields.key} are not a whole number from 0 to 2^64-1`;
   if (value === undefined) return `the value of ${fields.key} is not base64`;
-  if (value.length > valueBytesMax) return `the value of ${fields.key} has more than ${formatSize(valueBytesMax)}`;
-  return { key, flags, value };
+  return whyUnfit({ key, flags, value }) ?? { key, flags, value };
 }
 
 /** An export is too large for a tree with lines. The engine's own message may quote it. */

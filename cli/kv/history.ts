@@ -7,7 +7,7 @@ import * as field from '../../common/records/fields.ts';
 import { parseJson } from '../../common/runtime/json-in.ts';
 import { changeKey } from '../../registry/kv/key-changes.ts';
 import { readKey } from '../../registry/kv/key-reader.ts';
-import { dataKey, keyBytes } from '../../registry/records/kv/kv-records.ts';
+import { dataKey, keyBytes, keyText } from '../../registry/records/kv/kv-records.ts';
 import { authorOf } from '../change-author.ts';
 import { failure } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
@@ -15,7 +15,7 @@ import { usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, integerFlag, noOptions, type Verb } from '../verb.ts';
-import { keyAccessOf, keyText, withRole } from './key-store.ts';
+import { keyAccessOf, withRole } from './key-store.ts';
 import { keyOf } from './kv-arguments.ts';
 
 const previewCharsMax = 60;

@@ -13,10 +13,10 @@ import { isRefusedWrite } from '../../registry/kv/keep-values.ts';
 import { KeepingWrites } from '../../registry/kv/keeping-writes.ts';
 import type { KeyAccess } from '../../registry/kv/key-access.ts';
 import { recordOperations } from '../../registry/kv/key-edits.ts';
-import { entryOf, type Rows, readKeys, readTree, type TreeOptions } from '../../registry/kv/kv-reads.ts';
+import { eachPage, entryOf, type Rows, readKeys, type TreeOptions } from '../../registry/kv/kv-reads.ts';
 import { type KvOperation, type KvOutcome, runOperations } from '../../registry/kv/run-operations.ts';
 import type { KvEntry } from '../../registry/records/kv/kv-entry.ts';
-import { dataKey, keyBytes } from '../../registry/records/kv/kv-records.ts';
+import { dataKey, keyBytes, keyText } from '../../registry/records/kv/kv-records.ts';
 import { authorOf } from '../change-author.ts';
 import { ExitError, exitCodes, failure, orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
@@ -25,11 +25,6 @@ import { agentChanges, agentEntries, agentTree } from './agent-keys.ts';
 export const valueBytesMax: number = 512 * 1024;
 const attemptsMax = 100;
 const pauseMsMax = 20;
-
-/** Keys are in latin1 here, as in registry/kv. */
-export function keyText(key: string): string {
-  return keyBytes(key).toString();
-}
 
 /** Whether a URL of Consul's API leads to this key, and not to another one. */
 export function isReachable(key: string): boolean {
@@ -49,7 +44,12 @@ export function readEntries(session: Session, keys: readonly string[]): Promise<
 export function readPrefix(session: Session, prefix: string, options: TreeOptions = {}): Promise<ShownEntry[]> {
   const { agent } = session;
   if (agent !== undefined) return agentTree({ agent, session }, reachable(prefix), options);
-  return withRole([prefix], readTree(session.client, dataKey(prefix), options).then(entriesOf));
+  const entries: KvEntry[] = [];
+  const read = eachPage(session.client, dataKey(prefix), options, (page) => entries.push(...page.map(entryOf)));
+  return withRole(
+    [prefix],
+    read.then(() => entries),
+  );
 }
 
 /** Resolves with false if the condition of an operation does not hold. In the cluster, all are one transaction. */

@@ -1,11 +1,10 @@
 // The output of the `kv` verbs. Pipes get keys and values as they are stored, and terminals get them made safe.
 
 import type { ShownEntry } from '../../registry/kv/api-entries.ts';
-import { keyBytes } from '../../registry/records/kv/kv-records.ts';
+import { keyBytes, keyText } from '../../registry/records/kv/kv-records.ts';
 import { printableBytes } from '../format/byte-text.ts';
 import { jsonString } from '../format/go-json.ts';
 import type { Session } from '../session.ts';
-import { keyText } from './key-store.ts';
 
 /** `text` is in latin1. */
 export function printKv(session: Session, { json, text }: Record<'json' | 'text', () => string>): void {

@@ -1,16 +1,15 @@
 // `kv get`, `kv list` and `kv export`: read Consul's keys, with the output of `consul kv`.
 
 import { isUtf8 } from 'node:buffer';
-import { messageOf } from '../../common/runtime/error-text.ts';
 import type { ShownEntry } from '../../registry/kv/api-entries.ts';
-import { levelOf } from '../../registry/kv/kv-reads.ts';
-import { keyBytes } from '../../registry/records/kv/kv-records.ts';
+import { levelNames } from '../../registry/kv/kv-reads.ts';
+import { keyBytes, keyText } from '../../registry/records/kv/kv-records.ts';
 import { failure } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, noOptions, textFlag, type Verb } from '../verb.ts';
-import { exportText, parseExport } from './export-file.ts';
-import { keyText, readEntries, readPrefix } from './key-store.ts';
+import { exportText, whyNotImportable } from './export-file.ts';
+import { readEntries, readPrefix } from './key-store.ts';
 import { keyOf } from './kv-arguments.ts';
 import { entryDetails, entryJson, printKv, shownKey } from './kv-output.ts';
 
@@ -57,7 +56,9 @@ export const kvList: Verb = defineVerb({
 
 async function listKeys(session: Session, prefix: string, separator: string): Promise<number> {
   const mark = Buffer.from(separator).toString('latin1');
-  const names = levelOf(await readPrefix(session, prefix, { keysOnly: true, separator: mark }), prefix, mark);
+  const entries = await readPrefix(session, prefix, { keysOnly: true, separator: mark });
+  const nameOf = levelNames(prefix, mark);
+  const names = entries.flatMap(({ key }) => nameOf(key) ?? []);
   printKv(session, {
     json: () => JSON.stringify(names.map(keyText)),
     text: () => names.map((it) => `${shownKey(session, it)}\n`).join(''),
@@ -72,16 +73,13 @@ export const kvExport: Verb = defineVerb({
   options: noOptions,
   async run({ args, session }) {
     const entries = await readPrefix(session, keyOf(args));
-    const unfit = entries.find(({ key }) => !isUtf8(keyBytes(key)));
+    const unfit = entries.find(({ key }) => /[\x80-\xff]/.test(key) && !isUtf8(keyBytes(key)));
     if (unfit) session.out.complain(`Warning: the export changes names that are not UTF-8: ${keyText(unfit.key)}`);
     const text = exportText(entries);
     const bytes = Buffer.from(text);
     session.out.write(session.out.terminals?.stdout ? text : bytes);
-    try {
-      parseExport(bytes, '');
-    } catch (error) {
-      session.out.complain(`Warning: "rollcall kv import" cannot read this back as it is: ${messageOf(error)}`);
-    }
+    const problem = whyNotImportable(entries, bytes);
+    if (problem) session.out.complain(`Warning: "rollcall kv import" cannot read this back as it is: ${problem}`);
     return 0;
   },
 });

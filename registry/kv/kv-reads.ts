@@ -14,7 +14,7 @@ import {
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get } from '../../common/wire/api/txn.ts';
 import { type KvEntry, readStoredValue } from '../records/kv/kv-entry.ts';
-import { dataKey, kvRecords } from '../records/kv/kv-records.ts';
+import { kvRecords } from '../records/kv/kv-records.ts';
 
 export const callTimeoutMs = 5000;
 /** Options for a write that may go to a second member if the first does not answer. */
@@ -38,8 +38,8 @@ export interface StoredRow {
   readonly lease: bigint;
 }
 
-export interface Rows<Row = StoredRow> {
-  readonly rows: readonly Row[];
+export interface Rows {
+  readonly rows: readonly StoredRow[];
   /** At which they were read. */
   readonly revision: number;
 }
@@ -87,25 +87,21 @@ export interface TreeOptions extends ReadOptions {
 }
 
 /** Reads a prefix, ordered by key. Rejects with a TreeTooLargeError. */
-export function readTree(service: Service, prefix: string, options: TreeOptions = {}): Promise<Rows> {
-  return readTreeAs(rowOf, service, prefix, options);
+export async function readTree(service: Service, prefix: string, options: TreeOptions = {}): Promise<Rows> {
+  const rows: StoredRow[] = [];
+  return { rows, revision: await eachPage(service, prefix, options, (page) => rows.push(...page.map(rowOf))) };
 }
 
-/** The same for a prefix of Consul's keys. */
-export function readEntryTree(service: Service, prefix: string, options: TreeOptions = {}): Promise<Rows<KvEntry>> {
-  return readTreeAs((kv) => entryOf(rowOf(kv)), service, dataKey(prefix), options);
-}
-
-async function readTreeAs<Row>(
-  convert: (kv: KeyValue) => Row,
+/** Like `readTree`, for a caller that keeps less than the rows. Resolves with the revision. */
+export async function eachPage(
   service: Service,
   prefix: string,
   { keysOnly = false, revision = 0, separator = '', ...reading }: TreeOptions,
-): Promise<Rows<Row>> {
+  visit: (page: readonly KeyValue[]) => void,
+): Promise<number> {
   const metadata = separator === '' ? undefined : foldingMetadata({ from: prefix.length, separator });
   const { key, rangeEnd } = prefixRange(Buffer.from(prefix, 'latin1'));
-  const rows: Row[] = [];
-  let octets = 0;
+  let [count, octets] = [0, 0];
   let at = revision;
   let from = key;
   let limit = keysOnly ? pageKeysMax : firstPageKeys;
@@ -113,18 +109,17 @@ async function readTreeAs<Row>(
     const request = RangeRequest.create({ key: from, rangeEnd, revision: at, limit, keysOnly });
     const page = await range(service, request, reading, metadata);
     if (at === 0) at = page.header?.revision ?? 0;
-    for (const kv of page.kvs) {
-      rows.push(convert(kv));
-      octets += kv.key.length + kv.value.length;
-    }
+    visit(page.kvs);
+    count += page.kvs.length;
+    for (const { key, value } of page.kvs) octets += key.length + value.length;
     const last = page.kvs.at(-1);
-    if (!page.more || last === undefined) return { rows, revision: at };
+    if (!page.more || last === undefined) return at;
     if (octets > treeOctetsMax) {
       throw new TreeTooLargeError(`the answer has more than ${treeOctetsMax / 1024 / 1024} MiB; use a longer prefix`);
     }
     // The successor of a key in byte order is the key itself plus a zero byte.
     from = Buffer.concat([last.key, Buffer.of(0)]);
-    limit = Math.min(pageKeysMax, Math.max(1, Math.floor((pageOctets * rows.length) / octets)));
+    limit = Math.min(pageKeysMax, Math.max(1, Math.floor((pageOctets * count) / octets)));
   }
 }
 
@@ -133,11 +128,16 @@ export async function countTree(service: Service, prefix: string): Promise<numbe
   return (await range(service, RangeRequest.create({ ...tree, countOnly: true }), {})).count;
 }
 
-export function entryOf({ key, value, createRevision, modRevision }: StoredRow): KvEntry {
-  const { flags, holder, lockIndex, value: content } = readStoredValue(value);
-  const name = kvRecords.nameOf(key);
+export function entryOf(stored: StoredRow | KeyValue): KvEntry {
+  const { createRevision: createIndex, modRevision: modifyIndex } = stored;
+  const { flags, holder, lockIndex, value } = readStoredValue(stored.value);
   // Written out, because spreading takes ten times as long, for each key of a tree.
-  return { key: name, value: content, flags, lockIndex, holder, createIndex: createRevision, modifyIndex: modRevision };
+  return { key: entryKeyOf(stored), value, flags, lockIndex, holder, createIndex, modifyIndex };
+}
+
+/** The key as Consul's clients name it, in latin1. */
+export function entryKeyOf({ key }: StoredRow | KeyValue): string {
+  return typeof key === 'string' ? kvRecords.nameOf(key) : key.toString('latin1', kvRecords.prefix.length);
 }
 
 async function rangesAtOnce(
@@ -182,8 +182,13 @@ function rowOf({ createRevision, key, lease, modRevision, value, version }: KeyV
   return { key: key.toString('latin1'), value, createRevision, modRevision, version, lease };
 }
 
-/** The keys after `prefix`, each cut after its first `separator`, and once. */
-export function levelOf(entries: readonly Pick<KvEntry, 'key'>[], prefix: string, separator: string): string[] {
-  if (separator === '') return entries.map(({ key }) => key);
-  return [...new Set(entries.map(({ key }) => folderOf(key, { from: prefix.length, separator }) ?? key))];
+/** Cuts each key after the first `separator` that follows `prefix`. It gets them in order, and gives each name once. */
+export function levelNames(prefix: string, separator: string): (key: string) => string | undefined {
+  let last: string | undefined;
+  return (key) => {
+    const name = separator === '' ? key : (folderOf(key, { from: prefix.length, separator }) ?? key);
+    if (name === last) return undefined;
+    last = name;
+    return name;
+  };
 }

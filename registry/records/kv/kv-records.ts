@@ -109,6 +109,11 @@ export const eventRecords = declareRecord({
 });
 export type UserEvent = RecordOf<typeof eventRecords>;
 
+/** Keys that are not UTF-8 are shown with replacement characters, as in Consul. */
+export function keyText(key: string): string {
+  return /[\x80-\xff]/.test(key) ? keyBytes(key).toString() : key;
+}
+
 export function dataKey(key: string): string {
   return kvRecords.key(key);
 }

@@ -2,8 +2,7 @@
 // cannot be reached.
 
 import test, { type ExecutionContext } from 'ava';
-import type { KvEntries } from '../../../agent/kv/kv-store.ts';
-import { KvWaits, ofEntries } from '../../../agent/requests/kv-waits.ts';
+import { KvWaits, ofEntries, ofTree } from '../../../agent/requests/kv-waits.ts';
 import { LongPolls } from '../../../agent/requests/long-polls.ts';
 import { isRead } from '../../../common/client/calls/retry-policy.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
@@ -11,7 +10,7 @@ import { sleep } from '../../../common/runtime/wait.ts';
 import type { Call } from '../../../common/wire/api/call.ts';
 import { apiError, deadlineExceeded } from '../../../common/wire/api/errors.ts';
 import { TransportError } from '../../../common/wire/grpc/transport-error.ts';
-import type { ReadOptions } from '../../../registry/kv/kv-reads.ts';
+import { apiEntries } from '../../../registry/kv/api-entries.ts';
 import { dataKey } from '../../../registry/records/kv/kv-records.ts';
 import { KvAgents, operation } from '../kv/kv-agents.ts';
 
@@ -28,16 +27,16 @@ function serving(t: ExecutionContext) {
     const state = { caller: { indexOf: ({ index }: { index: number }) => index } };
     const context = { path: `/v1/kv/${key}`, query, req: { headers: {}, socket: {} }, res, state };
     const isTree = key.endsWith('/');
-    const read = (reading: ReadOptions): Promise<KvEntries> =>
-      isTree ? kv.store.tree(key, reading) : kv.store.key(key, reading);
+    const read = (reading) => (isTree ? kv.store.tree({ prefix: key }, reading) : kv.store.key(key, reading));
     const { ageMs, answer, index } = await waits.answer(context as never, {
       key: dataKey(key),
       isTree,
       isFiltered: isTree,
       read,
-      ...ofEntries,
+      ...(isTree ? ofTree : ofEntries),
     });
-    return { ageMs, index, text: answer.entries.map(({ value }) => value).join(), entries: answer.entries };
+    const entries = answer.entries ?? apiEntries(String(answer.json));
+    return { ageMs, index, text: entries.map(({ value }) => value).join(), entries };
   };
   /** The cluster comes back with this value, at this revision. */
   const restore = (value: string, revision: number): void => {

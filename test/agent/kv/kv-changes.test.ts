@@ -10,13 +10,13 @@ test('the index of an answer is that of the last change to it, deletions include
   const { clock, etcd } = agents;
   const kv = agents.start('host-a');
   const index = async (): Promise<readonly number[]> => {
-    const answers = [await clock.outcome(kv.store.tree('t/')), await clock.outcome(kv.store.key('t/1'))];
-    return answers.map(({ entries, revision }, at) => {
+    const answers = [await clock.outcome(kv.store.tree({ prefix: 't/' })), await clock.outcome(kv.store.key('t/1'))];
+    return answers.map(({ entries, lastModified, revision }, at) => {
       t.true(kv.changes.follow(revision));
       return kv.changes.indexOf(
         at === 0 ? tree : key,
         revision,
-        entries.map(({ modifyIndex }) => modifyIndex),
+        at === 0 ? [lastModified].filter(Boolean) : entries.map(({ modifyIndex }) => modifyIndex),
       );
     });
   };
@@ -43,7 +43,7 @@ test('an answer that is older than a deletion does not get its index', async (t)
   const { clock, etcd } = agents;
   const kv = agents.start('host-a');
   const written = etcd.put(dataKey('t/1'), '1');
-  const { revision } = await clock.outcome(kv.store.tree('t/'));
+  const { revision } = await clock.outcome(kv.store.tree({ prefix: 't/' }));
   kv.changes.follow(revision);
   await clock.settle();
   const deleted = etcd.delete(dataKey('t/1'));
@@ -54,7 +54,7 @@ test('clients hear of changes to their key or prefix only, and of those that may
   const agents = new KvAgents(t);
   const { clock, etcd } = agents;
   const kv = agents.start('host-a');
-  kv.changes.follow((await clock.outcome(kv.store.tree('t/'))).revision);
+  kv.changes.follow((await clock.outcome(kv.store.tree({ prefix: 't/' }))).revision);
   await clock.settle();
   const heard: string[] = [];
   kv.changes.subscribe(tree, () => heard.push('tree'));

@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { RangeRequest } from '../../../common/wire/api/generated/messages.ts';
-import { levelOf, readTree } from '../../../registry/kv/kv-reads.ts';
+import { levelNames, readTree } from '../../../registry/kv/kv-reads.ts';
 import { prefixEnd, TestNode, testCall } from '../../harness/test-node.ts';
 
 test('at the present and at a past revision, over several pages and blocks', async (t) => {
@@ -12,7 +12,13 @@ test('at the present and at a past revision, over several pages and blocks', asy
   );
   await Promise.all([...names, 't/', 'u/a'].map((name) => node.put(name, 'x')));
   const read = (options) => node.answer(() => readTree(node.service, 't/', { keysOnly: true, ...options }));
-  const summary = ({ rows }) => [levelOf(rows, 't/', '/'), Math.max(...rows.map((row) => row.modRevision))];
+  const summary = ({ rows }) => [
+    rows
+      .map(({ key }) => key)
+      .map(levelNames('t/', '/'))
+      .filter(Boolean),
+    Math.max(...rows.map((row) => row.modRevision)),
+  ];
   const count = async () => {
     const request = RangeRequest.create({ key: Buffer.from('t/big/'), rangeEnd: prefixEnd('t/big/'), countOnly: true });
     return (await node.answer(() => node.service.range(request, testCall))).count;

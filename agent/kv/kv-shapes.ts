@@ -1,11 +1,7 @@
-// Keys and entries in Consul's format.
+// Entries in Consul's format.
 
 import type { KvEntry } from '../../registry/records/kv/kv-entry.ts';
-
-/** Keys that are not UTF-8 are shown with replacement characters, as in Consul. */
-export function keyText(key: string): string {
-  return /[\x80-\xff]/.test(key) ? Buffer.from(key, 'latin1').toString() : key;
-}
+import { keyText } from '../../registry/records/kv/kv-records.ts';
 
 export function consulEntry(entry: KvEntry, hasValue = true): Record<string, unknown> {
   const { createIndex, flags, holder, key, lockIndex, modifyIndex, value } = entry;
