@@ -62,6 +62,7 @@ export const sharedLayers: Plugin = {
     );
     bundler.onLoad({ filter: /./, namespace: 'layered' }, ({ path }) => {
       const layers = ['bin/client.ts', ...(path.startsWith(join('cli', 'verbs', sep)) ? [] : registryLayer)];
+      if (path.startsWith(join('cli', 'kv', sep))) layers.push('cli/kv/key-store.ts', 'cli/kv/kv-output.ts');
       const imports = layers.map((layer) => `import ${JSON.stringify(join(root, layer))};`);
       return { contents: `${imports.join('')} export * from ${JSON.stringify(join(root, path))};`, resolveDir: root };
     });

@@ -14,13 +14,12 @@ const root = join(import.meta.dirname, '..');
 const program = join(root, 'dist/program');
 /** The folder of the dashboard's page, next to the program. */
 const page = 'ui';
-/** Threads and the watchdog of a job are started by file name, next to the module that starts them. */
+/** Threads are started by file name, next to the module that starts them. */
 const threads = [
   'server/storage/wal/log-worker.ts',
   'server/auth/password-worker.ts',
   'server/join/keeper-worker.ts',
   'dns/threads/answering-thread.ts',
-  'common/job/job-watchdog.ts',
 ];
 
 /** Loaded by file name too, with `require`, when they are needed. */
@@ -67,7 +66,7 @@ const lateOptions = {
 /** Shared files would bring these the code of all roles. They read no file that needs a late library. */
 const aloneOptions = {
   ...programOptions,
-  entryPoints: ['bin/main.ts', 'bin/command-first.ts', 'bin/privileged.ts'],
+  entryPoints: ['bin/main.ts', 'bin/command-first.ts', 'bin/privileged.ts', 'common/job/job-watchdog.ts'],
   splitting: false,
   external: [...unbundled, '@humanwhocodes/momoa', ...Object.keys(lateLibraries)],
 } satisfies BuildOptions;

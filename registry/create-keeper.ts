@@ -12,6 +12,7 @@ import { ListLabels } from './keeper/list-labels.ts';
 import { ListNames } from './keeper/list-names.ts';
 import type { Probes } from './keeper/probe-queue.ts';
 import { ProbeRation } from './keeper/probe-ration.ts';
+import { SumUpInstances } from './keeper/sum-up-instances.ts';
 import { type ProbePort, reachOf } from './keeper/tcp-reach.ts';
 import { YieldTags } from './keeper/yield-tags.ts';
 import { Sweep } from './sweep/sweep.ts';
@@ -44,6 +45,7 @@ export function createKeeper(
     new ListNames(context),
     new ListLabels(context),
     new ListAddresses(context),
+    new SumUpInstances(context),
     new Sweep({ ...context, call: keeperCall, role: 'keeper' }),
     ...reportingDuties(context, memberProbes, options.onVacant),
   ];

@@ -7,6 +7,7 @@
 // changes at 20, which gives 20. A change of the data at 19 arrives late, and gives 21. The next, at 30, gives 30.
 
 import { hash } from 'node:crypto';
+import { dropOldest } from '../../common/runtime/drop-oldest.ts';
 
 /** Beyond this, the answer that has been unchanged for longest gets its index from the revisions again. */
 const rememberedMax = 20_000;
@@ -49,7 +50,7 @@ export class RightsIndexes {
       const index = nextIndex(given, stamp, read);
       given = { dataIndex: read.index, rights: stamp.rights, index, highest: index };
       this.#given.delete(key);
-      if (this.#given.size >= rememberedMax) this.#given.delete(this.#given.keys().next().value!);
+      dropOldest(this.#given, rememberedMax - 1);
       this.#given.set(key, given);
     }
     given.highest = Math.max(given.highest, read.known ?? 0);

@@ -2,6 +2,7 @@
 // day, a new kind of denial within seconds, and its count once a minute.
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { dropOldest } from '../../common/runtime/drop-oldest.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { Task } from '../../common/runtime/tasks/task.ts';
 import { inBackground } from '../../common/wire/api/background-call.ts';
@@ -63,7 +64,7 @@ export class UseReports {
     const count = (this.#denials.get(key)?.count ?? 0) + 1;
     this.#denials.delete(key);
     this.#denials.set(key, { ...denial, count, lastMs: this.#options.clock.wallMs() });
-    if (this.#denials.size > denialsMax) this.#denials.delete(this.#denials.keys().next().value!);
+    dropOldest(this.#denials, denialsMax);
     this.#counted++;
     this.#task.want(count === 1 && this.#log(denial) ? soonMs : laterMs);
   }

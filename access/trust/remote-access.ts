@@ -71,7 +71,7 @@ function linkedAccess(record: DatacenterRecord, { certificate, secret, trusted }
   return {
     fingerprint: JSON.stringify(record),
     open(options) {
-      const pems = { ...protocolOptions, ca: trusted, cert: certificate, key: pemOf(keyOfLink(secret)) };
+      const pems = { ...protocolOptions(), ca: trusted, cert: certificate, key: pemOf(keyOfLink(secret)) };
       const flags = {
         cacert: 'the CA of the link',
         cert: 'the certificate of the link',

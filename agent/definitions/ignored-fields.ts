@@ -2,6 +2,7 @@
 // again, so each line is written once.
 
 import type { Logger } from '../../common/log.ts';
+import { dropOldest } from '../../common/runtime/drop-oldest.ts';
 import type { Problem } from './field-reader.ts';
 
 const fieldsShownMax = 10;
@@ -25,7 +26,7 @@ export class IgnoredFields {
     const line = JSON.stringify([subject, fields]);
     if (this.#written.has(line)) return;
     this.#written.add(line);
-    if (this.#written.size > linesMax) this.#written.delete(this.#written.values().next().value!);
+    dropOldest(this.#written, linesMax);
     this.#log.warn('a registration has fields without effect', { ...subject, fields });
   }
 }

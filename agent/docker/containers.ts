@@ -6,6 +6,7 @@
 // process is gone. An engine that is away, restarts or answers nonsense removes nothing, also while
 // the agent restarts: it remembers the containers. Intentions know one until its processes have ended.
 
+import { dropOldest } from '../../common/runtime/drop-oldest.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { runBounded } from '../../common/runtime/tasks/run-bounded.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
@@ -289,7 +290,7 @@ export class Containers {
     const before = this.#known.get(id);
     const after = containerServices(container, this.#options.rules);
     if (after.services.length > 0) this.#lastServices.set(id, after.services);
-    if (this.#lastServices.size > 2 * containersMax) this.#lastServices.delete(this.#lastServices.keys().next().value!);
+    dropOldest(this.#lastServices, 2 * containersMax);
     const isSame = JSON.stringify(before?.services) === JSON.stringify(after.services);
     this.#known.set(id, { ...after, ...(isSame ? { services: before!.services } : {}), container, isVisible, network });
   }

@@ -2,6 +2,8 @@
 // store forgets them, and so does this list: it is bounded, and answers for what it has forgotten,
 // or never knew, with the greatest revision that this can have had.
 
+import { dropOldest } from '../../common/runtime/drop-oldest.ts';
+
 const deletionsMax = 4096;
 
 export class RecentDeletions {
@@ -9,12 +11,15 @@ export class RecentDeletions {
   readonly #keys = new Map<string, number>();
   readonly #trees = new Map<string, number>();
   #floor = 0;
+  /** The last result of `ofTree`. Clients that wake together ask for the same. */
+  #lastTree: { readonly prefix: string; readonly revision: number } | undefined;
 
   /** Nothing is known about deletions up to `revision`. */
   reset(revision: number): void {
     this.#keys.clear();
     this.#trees.clear();
     this.#floor = revision;
+    this.#lastTree = undefined;
   }
 
   key(key: string, revision: number): void {
@@ -32,8 +37,10 @@ export class RecentDeletions {
 
   /** The last deletion of a key with this prefix; never 0, and never too low. */
   ofTree(prefix: string): number {
+    if (this.#lastTree?.prefix === prefix) return this.#lastTree.revision;
     let last = Math.max(this.#floor, this.#ofTrees(prefix));
     for (const [key, revision] of this.#keys) if (revision > last && key.startsWith(prefix)) last = revision;
+    this.#lastTree = { prefix, revision: last };
     return last;
   }
 
@@ -49,9 +56,10 @@ export class RecentDeletions {
     if (revision <= (list.get(name) ?? 0)) return;
     list.delete(name);
     list.set(name, revision);
-    if (list.size <= deletionsMax) return;
-    const [oldest, forgotten] = list.entries().next().value!;
-    list.delete(oldest);
-    this.#floor = Math.max(this.#floor, forgotten);
+    this.#lastTree = undefined;
+    dropOldest(list, deletionsMax, (oldest) => {
+      this.#floor = Math.max(this.#floor, list.get(oldest)!);
+      list.delete(oldest);
+    });
   }
 }

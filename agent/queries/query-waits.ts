@@ -4,6 +4,7 @@
 import { hash } from 'node:crypto';
 import type { Context } from 'koa';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { dropOldest } from '../../common/runtime/drop-oldest.ts';
 import type { RegistryReader } from '../registry-reader.ts';
 import type { CatalogPolls } from '../requests/long-polls.ts';
 import { readQuery } from '../requests/read-query.ts';
@@ -53,7 +54,7 @@ export class QueryWaits {
     const [subject, state] = [hash('sha1', watched.subject), hash('sha1', watched.state())];
     const known = this.#indexes.get(subject);
     if (known?.state === state) return known.index;
-    if (this.#indexes.size >= rememberedMax) this.#indexes.delete(this.#indexes.keys().next().value!);
+    dropOldest(this.#indexes, rememberedMax - 1);
     this.#lastIndex = Math.max(this.#lastIndex + 1, Math.floor(this.#options.clock.wallMs()));
     this.#indexes.set(subject, { state, index: this.#lastIndex });
     return this.#lastIndex;

@@ -285,7 +285,7 @@ async function registryFindings(
 ): Promise<Finding[]> {
   const { clock } = session;
   try {
-    const health = await readHealth(session);
+    const health = await readHealth(session, { isWhole: true });
     const { instances, unreadable } = health.own;
     const all = instances.map(({ instance }) => instance);
     const serving = all.filter(isServing);

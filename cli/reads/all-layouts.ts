@@ -1,12 +1,12 @@
 // Reads our registry together with those of other systems, for commands that only look. Commands
 // that change keys use registry-read.ts alone, because we never write to other layouts.
 
-import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
 import { dnsLabel, labelOfService } from '../../registry/records/names/dns-label.ts';
 import type { Session } from '../session.ts';
-import { type RegistryContent, readRegistry, readRows } from './registry-read.ts';
+import { type ReadRegistry, type RegistryContent, readRegistry, readRows } from './registry-read.ts';
+import { type Survey, type SurveyOptions, surveyRegistry } from './registry-survey.ts';
 
 /** Reads all services, or one. Instances of other layouts come last. */
 export async function readAllLayouts(session: Session, service?: string): Promise<RegistryContent> {
@@ -14,10 +14,16 @@ export async function readAllLayouts(session: Session, service?: string): Promis
   return withOtherLayouts(session, own, service);
 }
 
+/** Like `readAllLayouts` for all services, of which most are only counted (registry-survey.ts). */
+export async function surveyAllLayouts(session: Session, wanted?: SurveyOptions['wanted']): Promise<Survey> {
+  const own = await surveyRegistry(session, { layouts: foreignLayoutsOf(session.global), wanted });
+  return { ...own, ...(await withOtherLayouts(session, own)) };
+}
+
 /** Reads the other layouts of the catalog, and also loads them into it. */
 export async function withOtherLayouts(
   session: Session,
-  own: RegistryContent & { readonly catalog: Catalog },
+  own: ReadRegistry,
   service?: string,
 ): Promise<RegistryContent> {
   const [instances, unreadable] = [[...own.instances], [...own.unreadable]];
@@ -43,6 +49,7 @@ export async function readAnySpelling(session: Session, service: string): Promis
   const { instances } = await readAllLayouts(session, service);
   if (instances.length > 0) return instances.map(({ instance }) => instance);
   // As in DNS, the spelling of a name does not matter.
-  const all = (await readAllLayouts(session)).instances.map(({ instance }) => instance);
-  return all.filter((instance) => labelOfService(instance.service) === labelOfService(service));
+  const label = labelOfService(service);
+  const survey = await surveyAllLayouts(session, () => (each) => each.label === label);
+  return survey.instances.flatMap(({ instance }) => (labelOfService(instance.service) === label ? instance : []));
 }

@@ -1,8 +1,15 @@
 // Collects the facts from which registry/overview/health.ts judges all services, for `status`,
 // `doctor`, `explain` and `service list`, and puts its verdicts into words.
 
+import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
-import { type HealthFacts, type KnownService, knownServices, serviceHealth } from '../../registry/overview/health.ts';
+import {
+  doubtedServices,
+  type HealthFacts,
+  type KnownService,
+  knownServices,
+  serviceHealth,
+} from '../../registry/overview/health.ts';
 import { historyOf } from '../../registry/overview/history.ts';
 import { troublesByService } from '../../registry/overview/trouble-follower.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
@@ -11,22 +18,22 @@ import { failedPrefix, failedTtlSeconds } from '../../registry/records/leases/fa
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { failedNodeRecords, nodeRecords } from '../../registry/records/nodes/node.ts';
 import type { EmptyService } from '../../registry/records/reports/empty-services.ts';
-import { rulesRecords } from '../../registry/records/routing/service-rules.ts';
 import type { Trouble } from '../../registry/usage/troubles.ts';
 import { callersOfVacant } from '../../registry/usage/vacant-services.ts';
 import type { Session } from '../session.ts';
 import { withOtherLayouts } from './all-layouts.ts';
 import { readJournalIfPossible } from './journal-read.ts';
 import { type RegistryContent, readRegistry } from './registry-read.ts';
-import { type JudgedService, judgedRow } from './service-rows.ts';
-import { readTroubles, readUsageIfAllowed } from './usage-read.ts';
+import { type CountedService, type Survey, surveyRegistry } from './registry-survey.ts';
+import { type JudgedService, judgedRow, wellService } from './service-rows.ts';
+import { readAllTroubles, readUsageIfAllowed, troublesAmong } from './usage-read.ts';
 import { readVacancies } from './vacancy-read.ts';
 
 export interface Health {
   /** Sorted by name. */
   readonly services: readonly JudgedService[];
   /** Rollcall's own registry. */
-  readonly own: RegistryContent;
+  readonly own: Survey;
   /** Those of all layouts. */
   readonly unreadable: RegistryContent['unreadable'];
   /** The journal, for as long as the API lists a failed host. */
@@ -37,19 +44,45 @@ export interface Health {
   readonly vacancies: ReadonlyMap<string, EmptyService>;
 }
 
-/** `isLocal`: does not wait for the reports of other datacenters. */
-export async function readHealth(session: Session, { isLocal = false } = {}): Promise<Health> {
+export interface HealthOptions {
+  /** Does not wait for the reports of other datacenters. */
+  readonly isLocal?: boolean;
+  /** No service is only counted. */
+  readonly isWhole?: boolean;
+}
+
+export async function readHealth(session: Session, { isLocal = false, isWhole }: HealthOptions = {}): Promise<Health> {
   const nowMs = session.clock.wallMs();
-  const prefixes = [rulesRecords.prefix, nodeRecords.prefix, failedNodeRecords.prefix, failedPrefix()];
-  const own = await readRegistry(session, undefined, { prefixes, layouts: foreignLayoutsOf(session.global) });
-  const { catalog } = own;
-  const { instances, unreadable } = await withOtherLayouts(session, own);
   const entries = await readJournalIfPossible(session, nowMs - failedTtlSeconds * 1_000);
-  const all = instances.map(({ instance }) => instance);
-  const troubles = await readTroubles(session, all, { isLocal });
+  const [history, reported] = [historyOf(entries), await readAllTroubles(session, { isLocal })];
+  const extras = {
+    prefixes: [nodeRecords.prefix, failedNodeRecords.prefix, failedPrefix()],
+    layouts: foreignLayoutsOf(session.global),
+  };
+  const wanted = (catalog: Catalog) => {
+    const labels = doubtedServices({
+      catalog,
+      history,
+      nowMs,
+      troubles: troublesByService(reported),
+      vacancies: new Map(),
+    });
+    return ({ label }: CountedService): boolean => labels.has(label);
+  };
+  const own = isWhole
+    ? { ...(await readRegistry(session, undefined, extras)), counted: [] }
+    : await surveyRegistry(session, { ...extras, wanted });
+  const { catalog } = own;
+  const counted = new Set(own.counted.map(({ label }) => label));
+  const { instances, unreadable } = await withOtherLayouts(session, own);
+  const troubles = troublesAmong(
+    reported,
+    instances.map(({ instance }) => instance),
+  );
   const [usage, { retired, vacancies }] = [await readUsageIfAllowed(session), await readVacancies(session)];
   // The keeper raises its alarms by the same function, but there may be no keeper.
-  const isExempt = (label: string): boolean => catalog.service(label) !== undefined || retired.has(label);
+  const isExempt = (label: string): boolean =>
+    counted.has(label) || catalog.service(label) !== undefined || retired.has(label);
   const callers: Health['callers'] = usage ? callersOfVacant({ usage, vacancies, isExempt }) : new Map();
   const alarms = new Map<string, EmptyService>();
   for (const label of callers.keys())
@@ -57,7 +90,7 @@ export async function readHealth(session: Session, { isLocal = false } = {}): Pr
   for (const label of retired) alarms.set(label, { name: label, sinceMs: 0, isRetired: true });
   const facts = {
     catalog,
-    history: historyOf(entries),
+    history,
     troubles: troublesByService(troubles),
     vacancies: alarms,
     nowMs,
@@ -68,6 +101,7 @@ export async function readHealth(session: Session, { isLocal = false } = {}): Pr
       const trouble = troubles.find((each) => labelOfService(each.service) === service.label);
       return judgedRow(serviceHealth(service, facts).row, trouble);
     })
+    .concat(own.counted.map(({ name, nodes }) => wellService(name, nodes.length)))
     .sort((a, b) => (a.service.toLowerCase() < b.service.toLowerCase() ? -1 : 1));
   return { services, own, unreadable, entries, troubles, callers, vacancies };
 }

@@ -43,6 +43,8 @@ export interface NodeFacts {
   readonly nodes: readonly Node[];
   readonly leases: readonly LeaseRecord[];
   readonly instances: readonly Instance[];
+  /** Services that are not among the instances. All of theirs are available. */
+  readonly counted?: readonly { readonly nodes: readonly string[] }[];
   /** The recent journal. */
   readonly entries: readonly JournalEntry[];
   /** The last records of the nodes that are listed as failed. */
@@ -67,16 +69,24 @@ export function nodeRows(facts: NodeFacts): ListedNode[] {
   // A sync has no record of its node.
   const syncs = new Set(leases.filter(({ holder }) => holder === syncHolder).map(({ node }) => node));
   const isRegistered = (name: string): boolean => known.has(name) || syncs.has(name);
-  const failures = failedHosts({ history: historyOf(entries), listed: facts.failed ?? [], isRegistered, nowMs });
+  const failures = failedHosts({
+    history: historyOf(entries.filter(isAboutHost)),
+    listed: facts.failed ?? [],
+    isRegistered,
+    nowMs,
+  });
   const counts = new Map<string, { passing: number; total: number }>();
   const problems = new Map<string, string>();
+  const count = (name: string, isAvailable: boolean): void => {
+    const ofNode = counts.getOrInsertComputed(name, () => ({ passing: 0, total: 0 }));
+    ofNode.total++;
+    if (isAvailable) ofNode.passing++;
+  };
+  for (const service of facts.counted ?? []) for (const name of service.nodes) count(name, true);
   for (const instance of instances) {
     const name = nodeNameOf(instance);
-    const count = counts.get(name) ?? { passing: 0, total: 0 };
-    count.total++;
-    if (isServing(instance)) count.passing++;
-    else if (!problems.has(name)) problems.set(name, problemText(instance));
-    counts.set(name, count);
+    count(name, isServing(instance));
+    if (!isServing(instance) && !problems.has(name)) problems.set(name, problemText(instance));
   }
   const names = new Set([...known.keys(), ...counts.keys(), ...ends.keys(), ...failures.keys(), ...drained, ...syncs]);
   return [...names].sort().map((name) => {
@@ -108,6 +118,10 @@ export function nodeRows(facts: NodeFacts): ListedNode[] {
       ...(zone && { zone }),
     };
   });
+}
+
+function isAboutHost({ kind, node }: JournalEntry): boolean {
+  return kind === 'node' || isSyncNode(node);
 }
 
 function rejectionText([first, ...more]: readonly string[]): string {

@@ -25,7 +25,7 @@ import { askCluster } from '../cluster-call.ts';
 import { ifAllowed } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 
-const namePageKeys = 10_000;
+export const namePageKeys = 10_000;
 
 export interface ListedInstance {
   /** If its lease has expired, but it is still returned: the key of the hold. */
@@ -53,26 +53,38 @@ export interface Rows {
 }
 
 /** What the catalog gets besides the instances: the keys below `prefixes`, and room for other `layouts`. */
-interface CatalogExtras {
+export interface CatalogExtras {
   readonly prefixes?: readonly string[];
   readonly layouts?: readonly KeyLayout[];
 }
+
+export type ReadRegistry = RegistryContent & { readonly catalog: Catalog };
 
 /** Reads all services, or one, in key order; held instances come last. */
 export async function readRegistry(
   session: Session,
   service?: string,
-  { layouts = [], prefixes = [] }: CatalogExtras = {},
-): Promise<RegistryContent & { readonly catalog: Catalog }> {
-  const layout = rollcallLayout();
+  extras: CatalogExtras = {},
+): Promise<ReadRegistry> {
   const { rows, revision } = await readServiceRows(session, service);
-  const routing = await Promise.all(
-    [policyRecords.prefix, rulesRecords.prefix, intentionRecords.prefix, ...prefixes].map((prefix) =>
-      readRowsIfAllowed(session, prefix, revision),
-    ),
-  );
+  return registryOf({ rows: [...(await readRoutingRows(session, extras, revision)), ...rows], revision }, extras);
+}
+
+/** What a catalog needs besides `readServiceRows`. */
+export async function readRoutingRows(session: Session, extras: CatalogExtras, revision: number): Promise<KeyValue[]> {
+  const prefixes = new Set([
+    policyRecords.prefix,
+    rulesRecords.prefix,
+    intentionRecords.prefix,
+    ...(extras.prefixes ?? []),
+  ]);
+  return (await Promise.all(Array.from(prefixes, (prefix) => readRowsIfAllowed(session, prefix, revision)))).flat();
+}
+
+export function registryOf({ revision, rows }: Rows, { layouts = [] }: CatalogExtras): ReadRegistry {
+  const layout = rollcallLayout();
   const catalog = new Catalog([layout, ...layouts]);
-  catalog.load(layout, [...routing.flat(), ...rows], revision);
+  catalog.load(layout, rows, revision);
   const leases = new Map(rows.map(({ key, lease }) => [key.toString(), lease]));
   const answered = [...catalog.services()].flatMap((entry) => [...asAnswered(entry, catalog).members()]);
   const instances = answered.map((entry): ListedInstance => {
@@ -95,12 +107,21 @@ export async function readRegistry(
 export async function readServiceRows(session: Session, service?: string, atRevision = 0): Promise<Rows> {
   const prefix = service === undefined ? instanceRecords.prefix : servicePrefix(service);
   const { rows, revision } = await readRows(session, prefix, atRevision);
+  return { rows: [...rows, ...(await readMarkRows(session, service, revision))], revision };
+}
+
+/** The holds and the drains of all services or one. */
+export async function readMarkRows(
+  session: Session,
+  service: string | undefined,
+  revision: number,
+): Promise<KeyValue[]> {
   const [held, marks, nodeMarks] = await Promise.all([
     readRows(session, heldPrefix(service), revision),
     readRows(session, drainedPrefix(service), revision),
     readRowsIfAllowed(session, nodeDrainRecords.prefix, revision),
   ]);
-  return { rows: [...rows, ...held.rows, ...marks.rows, ...nodeMarks], revision };
+  return [...held.rows, ...marks.rows, ...nodeMarks];
 }
 
 /** Like `readRows`, for keys that a hand-made role may not cover. */

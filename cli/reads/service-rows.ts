@@ -40,6 +40,11 @@ export function judgedRow(row: ServiceRow, trouble?: Trouble): JudgedService {
   return problem.length === 0 ? summary : { ...summary, problem: problem.join('; ') };
 }
 
+/** A service whose instances all pass, and which is not in doubt. */
+export function wellService(service: string, total: number): JudgedService {
+  return { service, passing: total, total, condition: 'ok', note: '' };
+}
+
 function problemText({ id, since, state, text }: RowProblem): string {
   if (state !== 'gone') return `${id}: ${text || state}`;
   const time = since === undefined ? 'an unknown time' : timeText(since);

@@ -50,9 +50,19 @@ export async function readRemoteUsage(session: Session, own: ClusterUsage): Prom
 export async function readTroubles(
   session: Session,
   instances: readonly Instance[],
-  { isLocal = false } = {},
+  options: { readonly isLocal?: boolean } = {},
 ): Promise<Trouble[]> {
+  return troublesAmong(await readAllTroubles(session, options), instances);
+}
+
+export function troublesAmong(troubles: readonly Trouble[], instances: readonly Instance[]): Trouble[] {
+  if (troubles.length === 0) return [];
   const available = new Set(instances.filter(isServing).map(reportedKey));
+  return troubles.filter((trouble) => trouble.datacenter !== undefined || available.has(reportedKey(trouble)));
+}
+
+/** Like `readTroubles`, also of instances that are no longer available. */
+export async function readAllTroubles(session: Session, { isLocal = false } = {}): Promise<readonly Trouble[]> {
   const datacenters = isLocal ? [] : (await readRoutingIfAllowed(session)).table.datacenters.values();
   const far = Array.from(datacenters, (record) =>
     inRemote(session, record, readComplaints).then(
@@ -62,9 +72,7 @@ export async function readTroubles(
   );
   const reports = (await Promise.all([readComplaints(session), ...far])).flat();
   const usage = reports.length === 0 ? undefined : await readUsageIfAllowed(session);
-  return troublesOf(reports, usage === undefined ? new Map() : proxyingHosts(usage)).filter(
-    (trouble) => trouble.datacenter !== undefined || available.has(reportedKey(trouble)),
-  );
+  return troublesOf(reports, usage === undefined ? new Map() : proxyingHosts(usage));
 }
 
 async function readComplaints(session: Session): Promise<HostOutliers[]> {

@@ -9,7 +9,7 @@ import { type Recency, type ReportCoverage, UsageIndex } from '../../registry/us
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { listed } from '../format/columns.ts';
 import { ageText, timeText } from '../format/wall-time.ts';
-import { readAllLayouts } from '../reads/all-layouts.ts';
+import { surveyAllLayouts } from '../reads/all-layouts.ts';
 import { similarServices } from '../reads/known-names.ts';
 import { readAliases } from '../reads/routing-read.ts';
 import { type RemoteUsage, readRemoteUsage, readUsage } from '../reads/usage-read.ts';
@@ -42,7 +42,12 @@ export const serviceCallers = defineVerb({
     const sinceMs = given.has('unused') ? pastMoment('--unused', values.unused, nowMs) : undefined;
     const usage = await readUsage(session);
     const { remotes, unread } = values.missing ? noRemotes : await readRemoteUsage(session, usage);
-    const instances = (await readAllLayouts(session)).instances.map(({ instance }) => instance);
+    // Only the missing names need the tags of instances.
+    const survey = await surveyAllLayouts(session, () => () => values.missing);
+    const instances = [
+      ...survey.instances.map(({ instance }) => instance),
+      ...survey.counted.flatMap(({ name, nodes }) => nodes.map((node) => ({ service: name, node, tags: [] }))),
+    ];
     const aliases = await readAliases(session);
     const index = new UsageIndex({ usage, remotes, instances, aliases });
     const aliasOf = aliases.get(labelOfService(service ?? ''));
@@ -53,9 +58,9 @@ export const serviceCallers = defineVerb({
       const hint = await similarServices(session, service);
       throw new ExitError(exitCodes.error, `service "${service}" does not exist, and no host asks for it${hint}`);
     }
-    let answer = missingNames(index, nowMs);
+    let answer: Answer;
     if (service !== undefined) answer = callersOf(index, { service, aliasOf, isRegistered, nowMs });
-    if (sinceMs !== undefined) answer = unusedServices(index, { sinceMs, nowMs });
+    else answer = sinceMs === undefined ? missingNames(index, nowMs) : unusedServices(index, { sinceMs, nowMs });
     print(session, answer, { index, coverage: index.coverage(sinceMs), unread, sinceMs, nowMs });
     return 0;
   },

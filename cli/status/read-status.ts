@@ -103,6 +103,7 @@ function staleSession(session: Session, urls: readonly string[]): Session {
 
 async function hostsAndServices(session: Session): Promise<Omit<RegistryStatus, 'isStale'>> {
   const { entries, own, services } = await readHealth(session, { isLocal: true });
-  const hosts = await readNodes(session, { instances: own.instances.map(({ instance }) => instance), entries });
+  const instances = own.instances.map(({ instance }) => instance);
+  const hosts = await readNodes(session, { instances, counted: own.counted, entries });
   return { hosts, services: services.toSorted((a, b) => conditionRank(a.condition) - conditionRank(b.condition)) };
 }

@@ -115,6 +115,12 @@ interface Series<T> {
   readonly key: string;
   readonly values: readonly string[];
   readonly metric: T;
+  printed?: { readonly total: number; readonly text: string };
+}
+
+/** It changes whenever the series does. */
+function totalOf(metric: Counter | Gauge | Histogram): number {
+  return metric instanceof Histogram ? metric.count : metric.value;
 }
 
 /** One metric and its series. Keep the result of `with`, because looking it up builds a string. */
@@ -139,7 +145,7 @@ export class Family<T extends Counter | Gauge | Histogram> {
       ages: new SeriesAges({
         clock: names.clock,
         isInUse: ({ metric, values }) => (metric instanceof Gauge && metric.value !== 0) || names.exists(values[0]!),
-        totalOf: ({ metric }) => (metric instanceof Histogram ? metric.count : metric.value),
+        totalOf: ({ metric }) => totalOf(metric),
       }),
     };
     if (labels.length === 0) this.with();
@@ -172,6 +178,18 @@ export class Family<T extends Counter | Gauge | Histogram> {
   *entries(): IterableIterator<[string, T]> {
     this.#sweep(Number.POSITIVE_INFINITY);
     for (const { key, metric } of this.#series.values()) yield [key, metric];
+  }
+
+  /** The lines of all series. Most are of gRPC's calls and codes, and seldom change, so each keeps its own. */
+  text(print: (labels: string, metric: T) => string[]): string {
+    this.#sweep(Number.POSITIVE_INFINITY);
+    const texts: string[] = [];
+    for (const series of this.#series.values()) {
+      const total = totalOf(series.metric);
+      if (series.printed?.total !== total) series.printed = { total, text: print(series.key, series.metric).join('') };
+      texts.push(series.printed.text);
+    }
+    return texts.join('');
   }
 
   #makeRoom(): void {
@@ -258,24 +276,24 @@ export class MetricsRegistry {
 }
 
 function printValues(name: string, family: Family<Counter> | Family<Gauge>): string {
-  let text = '';
-  for (const [labels, { value }] of family.entries()) text += `${series(name, labels)} ${numberText(value)}\n`;
-  return text;
+  return family.text((labels, { value }) => [series(name, labels), ` ${numberText(value)}\n`]);
 }
 
 function printHistograms(name: string, family: Family<Histogram>): string {
-  let text = '';
-  for (const [labels, { buckets, counts, sum }] of family.entries()) {
+  return family.text((labels, { buckets, counts, sum }) => {
     const separator = labels === '' ? '' : ',';
     let total = 0;
-    for (const [index, count] of counts.entries()) {
+    const lines = counts.map((count, index) => {
       total += count;
       const bound = index < buckets.length ? numberText(buckets[index]!) : '+Inf';
-      text += `${name}_bucket{${labels}${separator}le="${bound}"} ${total}\n`;
-    }
-    text += `${series(`${name}_sum`, labels)} ${numberText(sum)}\n${series(`${name}_count`, labels)} ${total}\n`;
-  }
-  return text;
+      return `${name}_bucket{${labels}${separator}le="${bound}"} ${total}\n`;
+    });
+    return [
+      ...lines,
+      `${series(`${name}_sum`, labels)} ${numberText(sum)}\n`,
+      `${series(`${name}_count`, labels)} ${total}\n`,
+    ];
+  });
 }
 
 /** Labels are in alphabetical order, as in Prometheus' own libraries. */

@@ -1,7 +1,7 @@
 // Randomness is injected. The seeded generator is here, the system's in system-random.ts.
 
 export interface Random {
-  /** A number in [0, 1). */
+  /** A number in [0, 1), for jitter and shares. It may be predictable. */
   next(): number;
   /** An integer in [0, bound). */
   below(bound: number): number;

@@ -1,10 +1,10 @@
-// Randomness from the operating system. Only composition roots may import it.
+// Randomness from the operating system, which also seeds `Math.random`. Only composition roots may import it.
 
 import { randomBytes, randomInt } from 'node:crypto';
 import type { Random } from './random.ts';
 
 export const systemRandom: Random = {
-  next: () => randomBytes(6).readUIntBE(0, 6) / 281474976710656,
+  next: Math.random,
   below: (bound) => (bound <= 1 ? 0 : randomInt(bound)),
   bits64: () => randomBytes(8).readBigUInt64BE(0),
 };

@@ -126,7 +126,7 @@ function clientTls(credentials: Credentials, wishes: Omit<ClientTls, 'context' |
     context: () => {
       if (context === undefined || pems !== credentials.pems) {
         pems = credentials.pems;
-        context = createSecureContext({ ...protocolOptions, ...trusting(pems) });
+        context = createSecureContext({ ...protocolOptions(), ...trusting(pems) });
       }
       return context;
     },

@@ -23,8 +23,9 @@ export const ciphers: readonly string[] = [
   'ECDHE-RSA-CHACHA20-POLY1305',
 ];
 
-export const protocolOptions: SecureContextOptions = {
+/** A function, so that a command without TLS does not load `node:crypto`. */
+export const protocolOptions = (): SecureContextOptions => ({
   minVersion: 'TLSv1.2',
   ciphers: ciphers.join(':'),
   secureOptions: constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_NO_COMPRESSION,
-};
+});

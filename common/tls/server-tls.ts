@@ -76,7 +76,7 @@ export function readServerTls(values: ListenerTlsValues): ServerTls {
   // public one.
   const requestCert = clientCertAuth || trustedCaFile !== '';
   const options: TlsOptions = {
-    ...protocolOptions,
+    ...protocolOptions(),
     ...protocols,
     honorCipherOrder: true,
     ALPNProtocols: [...alpn],

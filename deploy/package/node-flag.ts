@@ -17,7 +17,7 @@ export const serverFlags: readonly string[] = ['--heap-growing-percent=30', '--i
  * For the roles that every machine runs; they come after `nodeFlag`. The first two keep a host 28 MB smaller under
  * load. The last saves 4 MB of code for functions that seldom run; those that run often are optimized as before.
  */
-export const hostFlags: readonly string[] = ['--max-semi-space-size=4', '--heap-growing-percent=30', '--no-sparkplug'];
+export const hostFlags: readonly string[] = ['--max-semi-space-size=4', '--heap-growing-percent=50', '--no-sparkplug'];
 
 /**
  * For the guard and `virtual maintain`; they come after `nodeFlag`. The first two save 45 MB after changes of a large plan. The

@@ -4,6 +4,7 @@
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { dropOldest } from '../../common/runtime/drop-oldest.ts';
 import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { RangeRequest, RangeResponse } from '../../common/wire/api/generated/messages.ts';
@@ -112,7 +113,7 @@ export class RangeCache {
     const isRepeated = sentMs - (this.#candidates.get(name) ?? Number.NEGATIVE_INFINITY) < repeatedMs;
     this.#candidates.delete(name);
     this.#candidates.set(name, sentMs);
-    if (this.#candidates.size > candidatesMax) this.#candidates.delete(this.#candidates.keys().next().value!);
+    dropOldest(this.#candidates, candidatesMax);
     const response = await this.#forward(request, call, seenRevision);
     const mayKeep = isRepeated && isComplete(request) && generation === this.#generation && !this.#entries.has(name);
     if (mayKeep) this.#add(name, request, { call, response, sentMs });

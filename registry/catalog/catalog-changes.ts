@@ -7,6 +7,7 @@
 // Worked example: the catalog is at revision 12, and web has the index 9. A deletion of revision 11
 // arrives -> web has the index 13.
 
+import { dropOldest } from '../../common/runtime/drop-oldest.ts';
 import { dnsLabel } from '../records/names/dns-label.ts';
 import type { CatalogPart } from './catalog-parts.ts';
 import type { ServiceEntry } from './service-entry.ts';
@@ -180,10 +181,10 @@ export class ServiceRevisions {
   left(label: string, revision: number): void {
     this.#gone.delete(label);
     this.#gone.set(label, revision);
-    if (this.#gone.size <= this.#goneMax) return;
-    const [[oldest, oldestRevision] = ['', 0]] = this.#gone;
-    this.#gone.delete(oldest);
-    this.#floor = Math.max(this.#floor, oldestRevision);
+    dropOldest(this.#gone, this.#goneMax, (oldest) => {
+      this.#floor = Math.max(this.#floor, this.#gone.get(oldest)!);
+      this.#gone.delete(oldest);
+    });
   }
 
   /**

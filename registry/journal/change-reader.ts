@@ -3,6 +3,7 @@
 // (a new lease after a restart, the text of a check) is no entry.
 
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
+import { dropOldest } from '../../common/runtime/drop-oldest.ts';
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { defaultPrefix } from '../records/declaration.ts';
 import { keyOfDrained, nodeDrainRecords } from '../records/drains/drained-instances.ts';
@@ -152,7 +153,7 @@ export class ChangeReader {
     this.#holders.delete(record.lease);
     if (holder === undefined) return;
     this.#ended.set(record.lease, holder);
-    if (this.#ended.size > endedLeasesMax) this.#ended.delete(this.#ended.keys().next().value!);
+    dropOldest(this.#ended, endedLeasesMax);
   }
 
   #entryOf(change: RegistryChange, note: ChangeNote | undefined, time: ChangeTime): JournalEntry | undefined {

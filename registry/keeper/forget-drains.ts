@@ -4,6 +4,7 @@
 // It also renews the lease of a mark while its instance is there, and ends it with the last of its marks.
 
 import { renewLeases } from '../../common/client/renew-leases.ts';
+import { dropOldest } from '../../common/runtime/drop-oldest.ts';
 import type { Task } from '../../common/runtime/tasks/task.ts';
 import { isApiError, unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
@@ -115,7 +116,7 @@ export class ForgetDrains implements Duty {
       if (!kv!.key.toString().startsWith(below)) continue;
       if (type === m.EventEventType.PUT) this.#endingLeases.delete(kv!.lease);
       else if (prevKv && leaseRecords.parse(prevKv.value)?.holder === agentHolder) this.#endingLeases.add(prevKv.lease);
-      if (this.#endingLeases.size > endingLeasesMax) this.#endingLeases.delete(this.#endingLeases.keys().next().value!);
+      dropOldest(this.#endingLeases, endingLeasesMax);
     }
   }
 

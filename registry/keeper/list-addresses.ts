@@ -3,6 +3,7 @@
 // after a gap, and after a keeper of a version that writes no hints.
 
 import { addressOctets } from '../../common/host/address-octets.ts';
+import { dropOldest } from '../../common/runtime/drop-oldest.ts';
 import type { KeyValue, RequestOp } from '../../common/wire/api/generated/messages.ts';
 import { put, remove } from '../../common/wire/api/txn.ts';
 import { callsOf } from '../records/call-limits.ts';
@@ -79,7 +80,7 @@ export class ListAddresses implements Duty {
     const key = kv.key.toString();
     const reading = this.#layout.read(key, kv.value);
     if (reading.kind === 'node') this.#nodes.set(reading.node.name, reading.node.address);
-    if (this.#nodes.size > nodesMax) this.#nodes.delete(this.#nodes.keys().next().value!);
+    dropOldest(this.#nodes, nodesMax);
     const isOwn = reading.kind === 'node' || (reading.kind === 'instance' && !reading.instance.onHostAddress);
     if (!isOwn) return undefined;
     const { address } = reading.kind === 'node' ? reading.node : reading.instance;

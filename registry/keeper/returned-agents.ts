@@ -2,6 +2,7 @@
 // leases. What such an agent had under an older lease and has not registered again is not wanted any
 // more, so it is not held. Namesakes have another address, or another host name.
 
+import { dropOldest } from '../../common/runtime/drop-oldest.ts';
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Instance } from '../records/instances/instance.ts';
 import type { HeldRecord, SilentAgent } from '../records/leases/held-record.ts';
@@ -51,7 +52,7 @@ export class ReturnedAgents {
     if (createRevision <= (this.#complete.get(name)?.leaseRevision ?? 0)) return false;
     this.#complete.delete(name);
     this.#complete.set(name, { hostName: record.hostName, leaseRevision: createRevision });
-    if (this.#complete.size > agentsMax) this.#complete.delete(this.#complete.keys().next().value!);
+    dropOldest(this.#complete, agentsMax);
     return true;
   }
 }

@@ -11,6 +11,7 @@
 // to serve -> nothing says which of the two it replaces. web-5 begins to serve -> both holds end.
 
 import { addressOctets } from '../../common/host/address-octets.ts';
+import { dropOldest } from '../../common/runtime/drop-oldest.ts';
 import { fixedTags } from '../records/instances/checked-tags.ts';
 import type { Instance } from '../records/instances/instance.ts';
 import { identityOfKey } from '../records/layouts/instance-slot.ts';
@@ -108,7 +109,7 @@ export class Succession {
       revision,
       isBack: false,
     });
-    if (this.#departures.size > rememberedMax) this.#departures.delete(this.#departures.keys().next().value!);
+    dropOldest(this.#departures, rememberedMax);
   }
 
   /** A record of a hold shows that its lease expired, perhaps in the term of another keeper. */

@@ -9,7 +9,7 @@ import { labelOfService } from '../records/names/dns-label.ts';
 import { deniedServices, type Node } from '../records/nodes/node.ts';
 import { asAnswered } from '../resolve/selector.ts';
 import { type Condition, conditionRank } from './condition.ts';
-import type { History } from './history.ts';
+import { type History, stripMs } from './history.ts';
 import { isUnchecked } from './instance-state.ts';
 import type { ConditionChange, ServiceRow } from './rows.ts';
 import { type DeniedService, serviceRow } from './service-row.ts';
@@ -61,6 +61,16 @@ export function knownServices(facts: HealthFacts): KnownService[] {
   for (const [label, [first]] of denialsOf(facts)) absent.set(label, first!.service);
   const gone = [...absent].flatMap(([label, name]) => (catalog.service(label) === undefined ? { label, name } : []));
   return [...catalog.services(), ...gone];
+}
+
+/**
+ * The labels of the services that may not be `ok` although all their instances pass. The catalog of these facts
+ * must have no instances, except held ones.
+ */
+export function doubtedServices(facts: HealthFacts): ReadonlySet<string> {
+  const { history, nowMs, troubles } = facts;
+  const unsteady = history.failedSince(nowMs - stripMs).map(labelOfService);
+  return new Set([...knownServices(facts).map(({ label }) => label), ...troubles.keys(), ...unsteady]);
 }
 
 /** Changes whenever anything but the time changes the health of this service. */

@@ -1,6 +1,7 @@
 // What the journal tells the overview: instances and nodes whose leases expired, and how each
 // service was in the last hour. Entries are kept by service, because a change concerns only one.
 
+import { dropOldest } from '../../common/runtime/drop-oldest.ts';
 import { goneForMs } from '../journal/explanation.ts';
 import { ForgottenHosts } from '../journal/forgotten-hosts.ts';
 import { goneInstances } from '../journal/journal-queries.ts';
@@ -38,6 +39,8 @@ interface ServiceHistory {
   forgottenMs: number;
   /** When an instance was lost for the last time; 0 if none was. */
   lostMs: number;
+  /** The time of the last entry before or after which an instance did not pass; 0 if there is none. */
+  failedMs: number;
   /** The time of the newest entry. */
   newestMs: number;
   /** The version of the history with the last entry. */
@@ -85,6 +88,13 @@ export class History {
     return this.#services.keys();
   }
 
+  /** The services that had an instance which did not pass, or that have lost one, after this time. Names in lower case. */
+  failedSince(sinceMs: number): string[] {
+    return [...this.#services].flatMap(([name, { failedMs, lostMs }]) =>
+      Math.max(failedMs, lostMs) > sinceMs ? name : [],
+    );
+  }
+
   /** Entries arrive in the order in which they happened, apart from small differences. */
   add(entry: JournalEntry): void {
     this.#version++;
@@ -104,13 +114,14 @@ export class History {
     const before = endsStart(last.get(entry.slot), entry, this.#startMs) ? undefined : letterOfRecord(entry.before);
     last.delete(entry.slot);
     last.set(entry.slot, entry);
-    if (last.size > slotsPerServiceMax) last.delete(last.keys().next().value!);
+    dropOldest(last, slotsPerServiceMax);
     // An instance that flaps has many entries that say: it failed, and passes again.
     const isFlap = entry.event === 'status' && before === letterOfRecord(entry.after);
     if (!isFlap) changes.push({ slot: entry.slot, atMs: entry.atMs, before });
     while (changes.length > 0 && changes[0]!.atMs <= entry.atMs - stripMs) changes.shift();
     if (changes.length > changesPerServiceMax) known.forgottenMs = changes.shift()!.atMs;
     if (isLost(entry)) known.lostMs = Math.max(known.lostMs, entry.atMs);
+    if (!passes(entry.before) || !passes(entry.after)) known.failedMs = Math.max(known.failedMs, entry.atMs);
     known.newestMs = Math.max(known.newestMs, entry.atMs);
     known.version = this.#version;
   }
@@ -216,7 +227,7 @@ function undone(letters: SlotLetters, changes: Change[], knownMs: number): Condi
 }
 
 function noHistory(): ServiceHistory {
-  return { last: new Map(), changes: [], forgottenMs: 0, lostMs: 0, newestMs: 0, version: 0 };
+  return { last: new Map(), changes: [], forgottenMs: 0, lostMs: 0, failedMs: 0, newestMs: 0, version: 0 };
 }
 
 const nothing: Readonly<ServiceHistory> = noHistory();
@@ -261,6 +272,10 @@ function letterOfRecord(state: RecordedState | undefined): string | undefined {
   const { status, isServing, isMaintenance } = state;
   if (isMaintenance) return letterOf('maintenance');
   return isServing ? 'p' : letterOf(status === 'passing' ? 'gone' : status);
+}
+
+function passes(state: RecordedState | undefined): boolean {
+  return (letterOfRecord(state) ?? 'p') === 'p';
 }
 
 /**

@@ -4,6 +4,7 @@
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
+import { dropOldest } from '../../common/runtime/drop-oldest.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isAbsent, isUnchanged, onlyIf, remove } from '../../common/wire/api/txn.ts';
@@ -87,7 +88,7 @@ export class InstanceDrains {
     if (identity === undefined) return;
     if (keepsDrain) this.#removed.delete(identity);
     else this.#removed.add(identity);
-    if (this.#removed.size > removedMax) this.#removed.delete(this.#removed.keys().next().value!);
+    dropOldest(this.#removed, removedMax);
   }
 
   /** After a crash and a reboot, an agent does not know the lease of the last one, which may still live. */

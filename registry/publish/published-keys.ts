@@ -2,6 +2,7 @@
 // logs each result; registrar.ts decides what to call.
 
 import type { Logger } from '../../common/log.ts';
+import { dropOldest } from '../../common/runtime/drop-oldest.ts';
 import { codeOf } from '../../common/runtime/error-text.ts';
 import { isOutage } from '../../common/runtime/tasks/task-list.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
@@ -123,7 +124,7 @@ export class PublishedKeys {
   /** Says who causes the next deletion of this key, and why, for the journal of the registry. */
   explainDeletion(key: string, note: ChangeNote): void {
     this.#reasons.set(key, note);
-    if (this.#reasons.size > reasonsMax) this.#reasons.delete(this.#reasons.keys().next().value!);
+    dropOldest(this.#reasons, reasonsMax);
   }
 
   async put(put: Put): Promise<void> {

@@ -1,6 +1,7 @@
 // How far the registrar has carried out what it was asked for, so that a client of the agent reads
 // its own writes: it registers a service and finds it in the next answer, as with Consul.
 
+import { dropOldest } from '../../common/runtime/drop-oldest.ts';
 import { type Changes, toldTo } from '../../common/runtime/wait.ts';
 import { parseKey } from '../records/layouts/key-layout.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
@@ -51,7 +52,7 @@ export class WrittenChanges {
     const label = labelOfService(parsed.service);
     this.#byService.delete(label);
     this.#byService.set(label, revision);
-    if (this.#byService.size > servicesMax) this.#byService.delete(this.#byService.keys().next().value!);
+    dropOldest(this.#byService, servicesMax);
   }
 
   /** A pass begins. Call the returned function at its end. */

@@ -15,6 +15,7 @@ import * as guard from './intentions/guard-records.ts';
 import * as intention from './intentions/intention.ts';
 import * as changeNote from './journal/change-note.ts';
 import * as journal from './journal/journal-batch.ts';
+import * as instanceSummary from './keeper/instance-summary.ts';
 import * as keeperKeys from './keeper/keeper-keys.ts';
 import * as serviceLabels from './keeper/service-labels.ts';
 import * as history from './kv/history-records.ts';
@@ -49,6 +50,7 @@ const modules: readonly object[] = [
   intention,
   changeNote,
   journal,
+  instanceSummary,
   keeperKeys,
   serviceLabels,
   history,

@@ -27,7 +27,7 @@ export async function whileWaiting<T>(
   const closers: (() => Promise<unknown>)[] = [];
   try {
     for (const url of urls.filter(({ path }) => path === undefined)) {
-      const options = { ...protocolOptions, ...certificate, handshakeTimeout: idleMsMax };
+      const options = { ...protocolOptions(), ...certificate, handshakeTimeout: idleMsMax };
       const server = createServer(options, (request, response) => {
         const isAsked = request.url === joinPaths.waiting;
         response.writeHead(isAsked ? 200 : 503, { 'content-type': 'application/json', connection: 'close' });

@@ -1,6 +1,7 @@
 // Each page of a range says how many keys remain. Counting them again for each page would make a listing
 // quadratic, so a page leaves the count for the next one. The keys of a past revision never change.
 
+import { dropOldest } from '../../common/runtime/drop-oldest.ts';
 import type { KeyRange } from './key-range.ts';
 
 /** Listings that are in progress at the same time. */
@@ -12,7 +13,7 @@ export class PageCounts {
   /** `rest` has `count` keys at `revision`. */
   leave(rest: KeyRange, revision: number, count: number): void {
     this.#counts.set(idOf(rest, revision), count);
-    if (this.#counts.size > listingsMax) this.#counts.delete(this.#counts.keys().next().value!);
+    dropOldest(this.#counts, listingsMax);
   }
 
   take(range: KeyRange, revision: number): number | undefined {

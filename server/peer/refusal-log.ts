@@ -2,6 +2,7 @@
 // refused senders try again.
 
 import type { Logger } from '../../common/log.ts';
+import { dropOldest } from '../../common/runtime/drop-oldest.ts';
 import { type Greeting, hexId, type Refusal } from './handshake.ts';
 
 /** Number of refused senders that are remembered; the oldest is forgotten first. */
@@ -24,7 +25,7 @@ export class RefusalLog {
     const known = this.#reasons.get(sender) === detail;
     this.#reasons.delete(sender);
     this.#reasons.set(sender, detail);
-    if (this.#reasons.size > rememberedMax) this.#reasons.delete(this.#reasons.keys().next().value!);
+    dropOldest(this.#reasons, rememberedMax);
     const fields = greeting === undefined ? {} : { peer: hexId(greeting.from), name: greeting.name };
     this.#log[known ? 'debug' : 'warn']('refused a peer', { reason, detail, remote, ...fields });
   }

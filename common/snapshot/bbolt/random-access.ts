@@ -2,6 +2,8 @@
 // nearly in order, so this reads larger windows: most of the time would otherwise be spent on a
 // read per page.
 
+import { dropOldest } from '../../runtime/drop-oldest.ts';
+
 export interface RandomAccess {
   /** The file's name, for errors. */
   readonly name: string;
@@ -26,7 +28,7 @@ export function windowed(source: RandomAccess): RandomAccess {
     if (window === undefined) {
       const from = index * windowBytes;
       window = await source.read(from, Math.min(windowBytes, source.size - from));
-      if (windows.size >= windowsMax) windows.delete(windows.keys().next().value!);
+      dropOldest(windows, windowsMax - 1);
     } else {
       windows.delete(index);
     }

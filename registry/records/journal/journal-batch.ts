@@ -9,9 +9,14 @@ import * as field from '../../../common/records/fields.ts';
 import type { RecordOf } from '../../../common/records/record-keys.ts';
 import { declareRecord } from '../declaration.ts';
 import { aged, dayMs } from '../lifetimes.ts';
-import { packEntry, unpackEntry } from './journal-entry.ts';
+import { type JournalEntry, packEntry, unpackEntry } from './journal-entry.ts';
 
 export const journalAgeMaxMs: number = 7 * dayMs;
+
+/** `field.list` would take a third of the time that a command needs for the journal. */
+function unpackEntries(packed: unknown): JournalEntry[] {
+  return Array.isArray(packed) ? packed.map(unpackEntry).filter((entry) => entry !== undefined) : [];
+}
 
 /** A batch of the journal. */
 export const journalRecords = declareRecord({
@@ -22,7 +27,7 @@ export const journalRecords = declareRecord({
   schema: v.object({
     /** The entries have everything that happened up to this store revision. */
     through: field.count,
-    entries: field.list(field.mapped(v.unknown(), unpackEntry)),
+    entries: field.mapped(v.optional(v.unknown(), []), unpackEntries),
     /** The members of the cluster at that time, so that the next keeper continues with them. */
     members: field.optional(
       v.object({

@@ -109,18 +109,22 @@ type NewEntry = Pick<JournalEntry, 'atMs' | 'event' | 'kind' | 'name'> & Partial
  * of the registry masks the URLs in the output of its checks, so the cause is masked here.
  */
 export function journalEntry(fields: NewEntry): JournalEntry {
+  // Written out, because spreading takes several times as long, for each entry that is read.
   return {
-    service: '',
-    slot: '',
-    node: '',
-    before: undefined,
-    after: undefined,
-    revision: 0,
-    count: 1,
-    firstMs: fields.atMs,
-    ...fields,
+    atMs: fields.atMs,
+    event: fields.event,
+    kind: fields.kind,
+    service: fields.service ?? '',
+    name: fields.name,
+    slot: fields.slot ?? '',
+    node: fields.node ?? '',
+    before: fields.before,
+    after: fields.after,
     cause: truncated(maskUrls(fields.cause ?? ''), causeCharsMax),
     actor: truncated(fields.actor ?? '', actorCharsMax),
+    revision: fields.revision ?? 0,
+    count: fields.count ?? 1,
+    firstMs: fields.firstMs ?? fields.atMs,
   };
 }
 
@@ -231,8 +235,11 @@ export function unpackEntry(packed: unknown): JournalEntry | undefined {
     service: textOf(fields.service),
     slot: namesInstance(kind) ? textOf(fields.slot) || name : '',
     node: textOf(fields.node),
-    before: withMaintenance(unpackState(fields.before), fields.wasMaintenance),
-    after: withMaintenance(unpackState(fields.after), fields.maintenance ?? oldMaintenance.test(textOf(fields.cause))),
+    before: withMaintenance(packedStates.get(fields.before), fields.wasMaintenance),
+    after: withMaintenance(
+      packedStates.get(fields.after),
+      fields.maintenance ?? oldMaintenance.test(textOf(fields.cause)),
+    ),
     cause: textOf(fields.cause),
     actor: textOf(fields.actor),
     revision: numberOf(fields.revision) ?? 0,
@@ -251,13 +258,14 @@ function packState({ status, isServing, isUnchecked }: RecordedState): string {
   return isServing ? `${status}+` : `${status}-`;
 }
 
-function unpackState(packed: unknown): RecordedState | undefined {
-  const [, name, mark] = /^([a-z]+)([+?-]?)$/.exec(textOf(packed)) ?? [];
-  const status = instanceStatuses.find((known) => known === name);
-  if (status === undefined) return undefined;
-  if (mark === '?') return { status, isServing: false, isUnchecked: true };
-  return { status, isServing: mark === '' ? status === 'passing' : mark === '+' };
-}
+const packedStates: ReadonlyMap<unknown, RecordedState> = new Map(
+  instanceStatuses.flatMap((status): [string, RecordedState][] => [
+    [status, { status, isServing: status === 'passing' }],
+    [`${status}+`, { status, isServing: true }],
+    [`${status}-`, { status, isServing: false }],
+    [`${status}?`, { status, isServing: false, isUnchecked: true }],
+  ]),
+);
 
 /** Older entries have no field for maintenance: only their cause shows it. */
 const oldMaintenance = /^(?:the instance|node \S+) is in maintenance: /;

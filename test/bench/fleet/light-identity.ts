@@ -54,7 +54,7 @@ export class LightIdentity {
 
   get secureContext(): SecureContext {
     const { certificate: cert, key, trusted: ca } = this.#host.state;
-    this.#context ??= createSecureContext({ ...protocolOptions, ca, cert, key });
+    this.#context ??= createSecureContext({ ...protocolOptions(), ca, cert, key });
     return this.#context;
   }
 
