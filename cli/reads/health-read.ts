@@ -53,13 +53,15 @@ export interface HealthOptions {
 
 export async function readHealth(session: Session, { isLocal = false, isWhole }: HealthOptions = {}): Promise<Health> {
   const nowMs = session.clock.wallMs();
-  const entries = await readJournalIfPossible(session, nowMs - failedTtlSeconds * 1_000);
-  const [history, reported] = [historyOf(entries), await readAllTroubles(session, { isLocal })];
+  // A cluster that does not answer must end the command, so these optional reads never come first.
+  let past: ReturnType<typeof readPast> | undefined;
   const extras = {
     prefixes: [nodeRecords.prefix, failedNodeRecords.prefix, failedPrefix()],
     layouts: foreignLayoutsOf(session.global),
   };
-  const wanted = (catalog: Catalog) => {
+  const wanted = async (catalog: Catalog) => {
+    past = readPast(session, isLocal);
+    const { history, reported } = await past;
     const labels = doubtedServices({
       catalog,
       history,
@@ -72,6 +74,7 @@ export async function readHealth(session: Session, { isLocal = false, isWhole }:
   const own = isWhole
     ? { ...(await readRegistry(session, undefined, extras)), counted: [] }
     : await surveyRegistry(session, { ...extras, wanted });
+  const { entries, history, reported } = await (past ?? readPast(session, isLocal));
   const { catalog } = own;
   const counted = new Set(own.counted.map(({ label }) => label));
   const { instances, unreadable } = await withOtherLayouts(session, own);
@@ -104,6 +107,11 @@ export async function readHealth(session: Session, { isLocal = false, isWhole }:
     .concat(own.counted.map(({ name, nodes }) => wellService(name, nodes.length)))
     .sort((a, b) => (a.service.toLowerCase() < b.service.toLowerCase() ? -1 : 1));
   return { services, own, unreadable, entries, troubles, callers, vacancies };
+}
+
+async function readPast(session: Session, isLocal: boolean) {
+  const entries = await readJournalIfPossible(session, session.clock.wallMs() - failedTtlSeconds * 1_000);
+  return { entries, history: historyOf(entries), reported: await readAllTroubles(session, { isLocal }) };
 }
 
 /** The instances of a service that the API lists as failed. */

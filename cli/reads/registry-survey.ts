@@ -2,6 +2,7 @@
 // only counted from its keys (instance-summary.ts). The others are read as a whole, as in registry-read.ts.
 
 import { eachKey } from '../../common/client/pages.ts';
+import type { MaybePromise } from '../../common/wire/api/call.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { get } from '../../common/wire/api/txn.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
@@ -42,7 +43,7 @@ export interface Survey extends ReadRegistry {
 
 export interface SurveyOptions extends CatalogExtras {
   /** Which further services the caller needs as a whole. The catalog has everything but the instances. */
-  readonly wanted?: ((catalog: Catalog) => (service: CountedService) => boolean) | undefined;
+  readonly wanted?: ((catalog: Catalog) => MaybePromise<(service: CountedService) => boolean>) | undefined;
 }
 
 interface KeyedService extends CountedService {
@@ -72,7 +73,7 @@ async function readPart(
     readMarkRows(session, undefined, revision),
   ]);
   const bare = registryOf({ rows: [...routing, ...marks], revision }, options);
-  const [isAmended, isWanted] = [amendedBy(bare.catalog), options.wanted?.(bare.catalog)];
+  const [isAmended, isWanted] = [amendedBy(bare.catalog), await options.wanted?.(bare.catalog)];
   const { counted = [], read = [] } = Object.groupBy(services, (service) =>
     service.isPlain && !isAmended(service) && !isWanted?.(service) ? 'counted' : 'read',
   );

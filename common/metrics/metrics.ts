@@ -174,12 +174,6 @@ export class Family<T extends Counter | Gauge | Histogram> {
     return cache;
   }
 
-  /** The label text (`method="put"`) and the series. */
-  *entries(): IterableIterator<[string, T]> {
-    this.#sweep(Number.POSITIVE_INFINITY);
-    for (const { key, metric } of this.#series.values()) yield [key, metric];
-  }
-
   /** The lines of all series. Most are of gRPC's calls and codes, and seldom change, so each keeps its own. */
   text(print: (labels: string, metric: T) => string[]): string {
     this.#sweep(Number.POSITIVE_INFINITY);

@@ -5,12 +5,13 @@ import type { Task } from '../../common/runtime/tasks/task.ts';
 import { EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { put } from '../../common/wire/api/txn.ts';
 import { instanceRecords } from '../records/instances/instance-value.ts';
-import { isPlain, othersMax, summaryRecord, vouching } from '../records/keeper/instance-summary.ts';
+import { othersMax, summaryRecord, vouching } from '../records/keeper/instance-summary.ts';
+import { nodeOfSlot } from '../records/layouts/instance-slot.ts';
 import { hasPrefix, parseInstance } from '../records/layouts/key-layout.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
 import { eachBelow, keeperCall, keeperTask, type TermContext } from './keeper-calls.ts';
 
-export const changesMin = 100;
+const changesMin = 100;
 const delayMs = 1_000;
 
 export class SumUpInstances implements Duty {
@@ -64,9 +65,12 @@ export class SumUpInstances implements Duty {
     [this.#others, this.#through, this.#changes] = [others, through, changes];
   }
 
+  /** Whether its key says all that an overview needs: it passes, and it runs on the node of its slot. */
   #isPlain({ key, value }: KeyValue): boolean {
     const parsed = parseInstance(key, value, this.#context.prefix);
-    return 'instance' in parsed && isPlain(parsed.instance);
+    if (!('instance' in parsed)) return false;
+    const { node, slot, sourceNode, status } = parsed.instance;
+    return status === 'passing' && sourceNode === undefined && node === nodeOfSlot(slot);
   }
 
   async #write(): Promise<void> {

@@ -6,8 +6,6 @@
 import * as v from 'valibot';
 import type { RecordOf } from '../../../common/records/record-keys.ts';
 import { declareRecord } from '../declaration.ts';
-import type { Instance } from '../instances/instance.ts';
-import { nodeOfSlot } from '../layouts/instance-slot.ts';
 import { overwritten } from '../lifetimes.ts';
 
 /** With more of them, the summary stays as it is, and commands read more. */
@@ -24,12 +22,7 @@ export const summaryRecord = declareRecord({
 });
 export type InstanceSummary = RecordOf<typeof summaryRecord>;
 
-/** Whether its key says all that an overview needs: it passes, and it runs on the node of its slot. */
-export function isPlain({ node, slot, sourceNode, status }: Instance): boolean {
-  return status === 'passing' && sourceNode === undefined && node !== '' && node === nodeOfSlot(slot);
-}
-
-/** `name` is `SERVICE/SLOT`. The result tells whether the summary shows that the instance is plain. */
+/** `name` is `SERVICE/SLOT`. The result tells whether the summary shows that the instance passes, on the node of its slot. */
 export function vouching(summary: InstanceSummary | undefined): (name: string, modRevision: number) => boolean {
   const others = new Set(summary?.others);
   return (name, modRevision) => modRevision <= (summary?.through ?? 0) && !others.has(name);

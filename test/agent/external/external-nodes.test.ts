@@ -187,3 +187,21 @@ test('the definition of an HTTP check shows that a port speaks HTTP, while the c
   await put(agent, 'deregister', { Node: 'ext', CheckID: 'alive' });
   t.is(stored().httpPorts, undefined);
 });
+
+test('a change of one service writes only that, and a change of the node reaches all', async (t) => {
+  const agent = await serving(t);
+  const register = (ID, more = {}) =>
+    put(agent, 'register', { ...search, Service: { ID, Service: 'search' }, Check: undefined, ...more });
+  const shown = async () =>
+    (await get(agent, 'catalog/service/search')).map((it) => `${it.ServiceID} ${it.Address} ${it.ModifyIndex}`);
+  for (const id of ['s1', 's2']) await register(id);
+  const before = await shown();
+  await register('s3');
+  t.deepEqual((await shown()).slice(0, 2), before);
+  await register('s3', { Address: '192.0.2.8' });
+  const stored = [...agent.cluster.keys].filter(([key]) => key.includes('/services/search/'));
+  t.deepEqual(
+    stored.map(([, { value }]) => JSON.parse(value).address),
+    Array(3).fill('192.0.2.8'),
+  );
+});
