@@ -1,5 +1,5 @@
 import test from 'ava';
-import { AnswerRests } from '../../../agent/api/catalog-routes.ts';
+import { AnswerRests } from '../../../agent/api/catalog-waits.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 test('only the question with a costly answer rests, for four times its cost and 250 ms at most', async (t) => {
