@@ -24,6 +24,7 @@ import { readShutOutHosts, shutOutText } from '../reads/admission-read.ts';
 import { readJournalIfPossible } from '../reads/journal-read.ts';
 import { readNodes } from '../reads/node-read.ts';
 import { type ListedInstance, readRegistry } from '../reads/registry-read.ts';
+import { type CountedService, surveyNode, surveyRegistry } from '../reads/registry-survey.ts';
 import { readRoutingIfAllowed } from '../reads/routing-read.ts';
 import { findInstance } from '../service/find-instance.ts';
 import { usageError, withServiceName } from '../service-arguments.ts';
@@ -91,7 +92,7 @@ export const nodeDrain = defineVerb({
     if (!node || more.length > 0) throw usageError('node drain needs one argument, the name of the node');
     const isThere = (it: Instance): boolean => it.node === node || it.sourceNode?.toLowerCase() === node.toLowerCase();
     const instancesThere = async (): Promise<readonly Instance[]> =>
-      withoutTwins((await readInstances(session)).filter(isThere));
+      withoutTwins((await surveyNode(session, node)).instances.map(({ instance }) => instance).filter(isThere));
     const before = await instancesThere();
     if (before.length === 0 && !(await isKnownNode(session, node))) {
       throw new ExitError(exitCodes.error, `node "${node}" has no instances`);
@@ -174,7 +175,7 @@ async function marksOfAbsent(session: Session, service: string, id: string): Pro
   return marks.filter(({ process, slot }) => processes.has(process) && !present.some((it) => it.slot === slot));
 }
 
-async function readInstances(session: Session, service?: string): Promise<readonly Instance[]> {
+async function readInstances(session: Session, service: string): Promise<readonly Instance[]> {
   return (await readRegistry(session, service)).instances.map(({ instance }) => instance);
 }
 
@@ -196,12 +197,15 @@ function servedBy(instances: readonly Instance[]): readonly string[] {
 /** Never rejects, because the marks are set. */
 async function warnOfLastInstances(session: Session, { served = [] }: DrainRequest): Promise<void> {
   if (served.length === 0) return;
-  const instances = await readInstances(session, served.length === 1 ? served[0] : undefined).catch(
-    (error: unknown) => {
+  const isServed = ({ name }: CountedService): boolean => served.includes(name);
+  const read =
+    served.length === 1 ? readRegistry(session, served[0]) : surveyRegistry(session, { wanted: () => isServed });
+  const instances = await read
+    .then((content) => content.instances.map(({ instance }) => instance))
+    .catch((error: unknown) => {
       session.out.complain(`Warning: it is unknown whether other instances are left: ${messageOf(error)}`);
       return undefined;
-    },
-  );
+    });
   if (instances === undefined) return;
   const left = new Set(servedBy(instances).map(labelOfService));
   for (const service of served.filter((name) => !left.has(labelOfService(name)))) {

@@ -8,7 +8,7 @@ import { entriesOf } from '../../registry/records/intentions/intention-change.ts
 import { byService } from '../../registry/resolve/split-parts.ts';
 import { listed } from '../format/columns.ts';
 import { firstLines } from '../format/first-lines.ts';
-import { readAllLayouts } from '../reads/all-layouts.ts';
+import { surveyAllLayouts } from '../reads/all-layouts.ts';
 import { readGuardRecords } from '../reads/guard-read.ts';
 import { readRows } from '../reads/registry-read.ts';
 import { readAliases, routingOf, warnOfAlias } from '../reads/routing-read.ts';
@@ -33,7 +33,8 @@ export const intentionList = defineVerb({
         if (table.intentions.byLabel.has(name)) await warnOfAlias(session, name);
       const records = await readGuardRecords(session);
       const owners = nodesByAddress(records, []);
-      const services = byService((await readAllLayouts(session)).instances.map(({ instance }) => instance));
+      // A survey reads the instances of each service that has an intention.
+      const services = byService((await surveyAllLayouts(session)).instances.map(({ instance }) => instance));
       const json = [...table.intentions.byLabel].map(([service, intention]) => ({
         service,
         ...intention,

@@ -24,6 +24,7 @@ import { readJournalIfPossible } from '../reads/journal-read.ts';
 import { suggestion } from '../reads/known-names.ts';
 import { readNodes, recordedLeases } from '../reads/node-read.ts';
 import { readRegistry } from '../reads/registry-read.ts';
+import { surveyNode } from '../reads/registry-survey.ts';
 import { readSyncs } from '../reads/sync-read.ts';
 import { retireIdentity } from '../service/bridge-identity.ts';
 import { usageError } from '../service-arguments.ts';
@@ -88,7 +89,7 @@ export async function forget(session: Session, node: string): Promise<void> {
 }
 
 export async function warnOfHolds(session: Session, node: string): Promise<void> {
-  const { instances } = await readRegistry(session);
+  const { instances } = await surveyNode(session, node);
   const held = instances.flatMap(({ instance }) => (instance.node === node && instance.hold ? instance.service : []));
   for (const service of new Set(held)) {
     session.out.complain(
@@ -153,7 +154,7 @@ async function endAccess(session: Session, node: string): Promise<readonly strin
 
 /** The role of a host does not name what it has written while authentication was off. */
 async function deleteStrays(session: Session, node: string): Promise<void> {
-  const { instances } = await readRegistry(session);
+  const { instances } = await surveyNode(session, node);
   const services = new Set(
     instances.flatMap(({ instance: { service, slot } }) => (slot.startsWith(`${node}~`) ? service : [])),
   );

@@ -11,7 +11,7 @@ import { readJournalIfPossible } from '../reads/journal-read.ts';
 import { suggestion } from '../reads/known-names.ts';
 import { readNodes } from '../reads/node-read.ts';
 import type { ListedNode } from '../reads/node-rows.ts';
-import { surveyRegistry } from '../reads/registry-survey.ts';
+import { surveyNode } from '../reads/registry-survey.ts';
 import { usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
@@ -25,7 +25,7 @@ export const nodeList = defineVerb({
   async run({ args, session, values }) {
     if (args.length > 0) throw usageError('node list takes no arguments');
     if (values.label.some((wanted) => wanted.startsWith('='))) throw usageError('--label: expected NAME or NAME=VALUE');
-    const { nodes } = await surveyNodes(session);
+    const { nodes } = await readOverview(session);
     const rows = nodes.filter((row) => values.label.every((wanted) => hasLabel(row, wanted)));
     const hasLabels = rows.some(({ labels }) => labels !== undefined);
     printService(session, {
@@ -58,8 +58,8 @@ export const nodeList = defineVerb({
 });
 
 /** The instances include all that are on the node `shown`. */
-async function surveyNodes(session: Session, shown = '') {
-  const survey = await surveyRegistry(session, { wanted: () => (service) => service.nodes.includes(shown) });
+async function readOverview(session: Session, shown = '') {
+  const survey = await surveyNode(session, shown);
   const instances = survey.instances.map(({ instance }) => instance);
   const entries = await readJournalIfPossible(session, session.clock.wallMs() - failedTtlSeconds * 1_000);
   return { instances, nodes: await readNodes(session, { instances, counted: survey.counted, entries }) };
@@ -77,7 +77,7 @@ export const nodeShow: Verb = defineVerb({
   options: noOptions,
   async run({ args: [name, ...more], session }) {
     if (!name || more.length > 0) throw usageError('node show needs one argument, the name of the node');
-    const { instances: all, nodes } = await surveyNodes(session, name);
+    const { instances: all, nodes } = await readOverview(session, name);
     const row = nodes.find(({ node }) => node === name);
     if (row === undefined) {
       const names = nodes.map(({ node }) => node);

@@ -61,6 +61,11 @@ export async function surveyRegistry(session: Session, options: SurveyOptions = 
   return survey ?? { ...(await readRegistry(session, undefined, options)), counted: [] };
 }
 
+/** The instances include all that run on this node, or that are copies from it. */
+export function surveyNode(session: Session, node: string): Promise<Survey> {
+  return surveyRegistry(session, { wanted: () => (service) => service.nodes.includes(node) });
+}
+
 /** Undefined if all instances must be read. */
 async function readPart(
   session: Session,

@@ -8,7 +8,7 @@ import { byService } from '../../registry/resolve/split-parts.ts';
 import { changeWithNote } from '../change-author.ts';
 import { storeOf } from '../cluster-call.ts';
 import { failure } from '../exit-error.ts';
-import { readAllLayouts } from '../reads/all-layouts.ts';
+import { surveyAllLayouts } from '../reads/all-layouts.ts';
 import { similarServices } from '../reads/known-names.ts';
 import { readRows } from '../reads/registry-read.ts';
 import { readRoutingIfAllowed, routingOf } from '../reads/routing-read.ts';
@@ -62,7 +62,8 @@ async function set(session: Session, { alias, service, isForced }: NewAlias): Pr
   const { revision, rows } = await withRoleAdvice(readRows(session, aliasRecords.prefix), deployerOf(label));
   const problem = chainProblem(routingOf(rows).table.aliases, { alias, service });
   if (problem !== undefined) throw failure(problem);
-  const instances = byService((await readAllLayouts(session)).instances.map(({ instance }) => instance));
+  const survey = await surveyAllLayouts(session, () => (each) => [label, labelOfService(service)].includes(each.label));
+  const instances = byService(survey.instances.map(({ instance }) => instance));
   const [target] = instances.get(labelOfService(service)) ?? [];
   const { byLabel } = (await readRoutingIfAllowed(session)).table.intentions;
   const objections = [
