@@ -28,7 +28,7 @@ import {
 } from './products.ts';
 import { describeProfiles, profiledRollcall } from './profile.ts';
 import { plotFile, publication, suitePublication } from './publication.ts';
-import { Report } from './report.ts';
+import { columns, Report } from './report.ts';
 import type { Run, Suite } from './suite.ts';
 import { suites } from './suites.ts';
 
@@ -81,20 +81,22 @@ let busiestPercent = 0;
 /** Whether the run fills the main table. Otherwise, it has only suites with tables of their own. */
 const hasHeadlines = ({ chosen }: Plan): boolean => chosen.some(({ tables }) => tables === undefined);
 
+const roundsOf = ({ roundsMax = Infinity }: Suite, { rounds }: Plan): number => Math.min(rounds, roundsMax);
+
 function publish(plan: Plan): void {
   const file = join(root, 'docs', 'reference', 'performance.md');
-  const { chosen, rounds, quick } = plan;
-  const method =
+  const { chosen, quick } = plan;
+  const method = (rounds: number): string =>
     `${rounds === 1 ? 'One round' : `Medians of ${rounds} rounds`}${quick ? ' of `--quick`, too short for figures' : ''}. ` +
     `Other processes took at most ${busiestPercent.toFixed(0)} % of a core.`;
   for (const suite of chosen.filter(({ tables }) => tables)) {
-    const own = [...conditions(suite.tools), method];
+    const own = [...conditions(suite.tools), method(roundsOf(suite, plan))];
     writeFileSync(file, suitePublication(readFileSync(file, 'utf8'), own, suite, reports.get(suite.name)!));
     console.log(`\nwrote the tables of ${suite.name} in ${file}`);
   }
   if (!hasHeadlines(plan)) return;
   const measured = headlines.map((headline) => ({ headline, report: reports.get(headline.suite)! }));
-  const { page, plot } = publication(readFileSync(file, 'utf8'), [...conditions(), method], measured);
+  const { page, plot } = publication(readFileSync(file, 'utf8'), [...conditions(), method(plan.rounds)], measured);
   writeFileSync(file, page);
   writeFileSync(join(root, 'docs', 'reference', plotFile), plot);
   console.log(`\nwrote ${file} and ${plotFile}`);
@@ -107,7 +109,7 @@ let interrupted = false;
 async function runSuite(suite: Suite, products: readonly Product[], plan: Plan): Promise<void> {
   const report = new Report(goals[suite.name], suite.peer?.name);
   reports.set(suite.name, report);
-  const rounds = Math.min(plan.rounds, suite.roundsMax ?? plan.rounds);
+  const rounds = roundsOf(suite, plan);
   let rule = 'cut short: what there was until then';
   let otherWorkPercent = 0;
   const begun = performance.now();
@@ -125,10 +127,9 @@ async function runSuite(suite: Suite, products: readonly Product[], plan: Plan):
       }
     rule = rounds === 1 ? 'one round' : `median of ${rounds} rounds ± half the range`;
   } finally {
-    const table = report.table(
-      `${suite.name}: ${suite.title}`,
-      products.map(({ name }) => name),
-    );
+    const [heading, names] = [`${suite.name}: ${suite.title}`, products.map(({ name }) => name)];
+    const own = suite.printed?.(report).map(columns);
+    const table = own ? [heading, ...own].join('\n\n') : report.table(heading, names);
     const took = `${((performance.now() - begun) / 60_000).toFixed(1)} min`;
     console.log(`\n${table}\n${rule}; ${took}${plan.quick ? '; --quick: too little work for figures' : ''}`);
     if (otherWorkPercent > otherWorkPercentMax)
@@ -148,14 +149,24 @@ function productsOf({ peer, ceiling, isAlone, limit }: Suite, compared: readonly
 }
 
 async function runOnce(suite: Suite, product: Product, plan: Plan, report: Report): Promise<void> {
-  const { quick, minutes, hosts, fleet } = plan;
+  const { quick, minutes, hosts, fleet, jobs } = plan;
   current = new Cleanup();
   const record: Run['record'] = (title, unit, value) => {
     if (product !== canned || unit.of !== 'server') report.add(product.name, title, unit, value);
   };
   try {
     const limitMs = suite.limitMs + (suite.lastsMinutes ? minutes * 60_000 : 0);
-    const run: Run = { product, quick, minutes, hosts, fleet, cleanup: current, suiteCleanup: currentSuite, record };
+    const run: Run = {
+      product,
+      quick,
+      minutes,
+      hosts,
+      fleet,
+      jobs,
+      cleanup: current,
+      suiteCleanup: currentSuite,
+      record,
+    };
     await within(limitMs, suite.run(run));
   } finally {
     await current.run();

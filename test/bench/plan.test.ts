@@ -28,6 +28,7 @@ test('without arguments, all suites run except those that must be named', (t) =>
     publish: false,
     on: undefined,
     profileDir: undefined,
+    jobs: undefined,
     fleet: {
       isSecure: false,
       isJoined: false,
@@ -51,6 +52,7 @@ test('suites, rounds, minutes and hosts are chosen', (t) => {
     publish: false,
     on: undefined,
     profileDir: undefined,
+    jobs: undefined,
     fleet: {
       isSecure: false,
       isJoined: false,
@@ -80,6 +82,7 @@ test('a wrong command line is refused with the reason', (t) => {
     [['--changes', '100,'], '--changes:  is not a whole number from 1 to 20000'],
     [['--until', 'rotate'], '--until rotate needs --joined'],
     [['--publish', '--only', 'first'], '--publish with --only: first has no tables of its own'],
+    [['--publish', '--jobs', 'kv'], '--publish excludes --jobs'],
     [['--rounds', '0'], '--rounds: 0 is not a whole number from 1 to 100'],
     [['--minutes', '1.5'], '--minutes: 1.5 is not a whole number from 1 to 120'],
   ] as const)

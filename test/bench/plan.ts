@@ -21,6 +21,7 @@ export interface Plan {
   /** Where profiles stay after the run. */
   readonly profileDir: string | undefined;
   readonly fleet: FleetPlan;
+  readonly jobs: readonly string[] | undefined;
 }
 
 export function usage(suites: readonly Suite[]): string {
@@ -40,6 +41,7 @@ export function usage(suites: readonly Suite[]): string {
   --spread N      the hosts of fleet start within N seconds (default: at once)
   --until PHASE   the last phase of fleet: ${fleetPhases.join(', ')}
   --json FILE     fleet appends the figures of each run to FILE, as one line of JSON
+  --jobs WORDS,…  only the jobs of breadth whose name contains one of these
   --on PRODUCT    only rollcall, or only etcd
   --quick         small counts: shows that everything works, in a few minutes; not for figures
   --profile       Rollcall alone, one round: where its processor time goes
@@ -56,7 +58,7 @@ export function planOf(args: string[], suites: readonly Suite[]): Plan | 'help' 
   try {
     const options = { only: text, rounds: text, minutes: text, hosts: text, quick: flag, profile: flag };
     const ofFleet = { secure: flag, joined: flag, changes: text, spread: text, until: text, json: text };
-    const more = { on: text, 'profile-dir': text, publish: flag, help: flag };
+    const more = { jobs: text, on: text, 'profile-dir': text, publish: flag, help: flag };
     const { values } = parseArgs({ args, options: { ...options, ...ofFleet, ...more } });
     if (values.help) return 'help';
     const { quick, publish, 'profile-dir': profileDir } = values;
@@ -77,8 +79,10 @@ export function planOf(args: string[], suites: readonly Suite[]): Plan | 'help' 
     };
     if (fleet.until === 'rotate' && !fleet.isJoined) throw new Error('--until rotate needs --joined');
     if (publish && profile) throw new Error('--publish excludes --profile');
+    const jobs = values.jobs?.split(',');
+    if (publish && jobs) throw new Error('--publish excludes --jobs');
     const chosen = publish ? chooseToPublish(values.only, suites) : choose(values.only, suites);
-    return { chosen, rounds, minutes, hosts, quick, profile, publish, on, profileDir, fleet };
+    return { chosen, rounds, minutes, hosts, quick, profile, publish, on, profileDir, fleet, jobs };
   } catch (error) {
     return { wrong: (error as Error).message };
   }

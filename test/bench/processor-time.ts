@@ -4,6 +4,7 @@
 
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 
 /** The clock ticks in which /proc counts. */
 const ticksPerSecond = Number(spawnSync('getconf', ['CLK_TCK'], { encoding: 'utf8' }).stdout) || 100;
@@ -12,6 +13,19 @@ const ticksPerSecond = Number(spawnSync('getconf', ['CLK_TCK'], { encoding: 'utf
 export function processSeconds(pid: number): number {
   const [user, system] = processTicks(pid);
   return (user! + system!) / ticksPerSecond;
+}
+
+let clockGetTime: ((clock: number, time: BigInt64Array) => number) | undefined;
+
+/** The same in milliseconds, from the clock of the process. It is exact where a tick of 10 ms is too coarse. */
+export function exactProcessMs(pid: number): number {
+  clockGetTime ??= createRequire(import.meta.url)('koffi')
+    .load('libc.so.6')
+    .func('int clock_gettime(int, void *)');
+  const time = new BigInt64Array(2);
+  // The id that clock_getcpuclockid(3) returns.
+  if (clockGetTime!((~pid << 3) | 2, time) !== 0) throw new Error(`the process ${pid} has ended`);
+  return Number(time[0]) * 1e3 + Number(time[1]) / 1e6;
 }
 
 /** VmRSS is the present size, and VmHWM the largest so far. RssAnon leaves out the pages of files. */

@@ -41,12 +41,11 @@ export function suitePublication(
 ): string {
   const start = `<!-- figures: written by npm run bench:publish -- --only ${name} -->`;
   const cellOf = (title: string): string => figure(report.line(title)!, 'rollcall');
-  const filled = tables.map(({ heading, rows }) =>
-    table(
-      heading,
-      rows.map(([text, ...titles]) => [text, ...titles.map(cellOf)]),
-    ),
-  );
+  const texts =
+    typeof tables === 'function'
+      ? tables(report)
+      : tables.map(({ heading, rows }) => [heading, ...rows.map(([text, ...titles]) => [text, ...titles.map(cellOf)])]);
+  const filled = texts.map(([heading, ...rows]) => table(heading!, rows));
   return replaced(page, [start, marks[1]], [...filled, list(conditions)]);
 }
 

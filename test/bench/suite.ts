@@ -3,6 +3,7 @@
 
 import type { Cleanup } from './cleanup.ts';
 import type { Product, Tool } from './products.ts';
+import type { Report } from './report.ts';
 
 /** The unit, and the number of decimal places. */
 export interface Unit {
@@ -60,6 +61,8 @@ export interface Run {
   /** For suites with a fleet. */
   readonly hosts: number;
   readonly fleet: FleetPlan;
+  /** For suites with many jobs: only those whose name contains one of these run. */
+  readonly jobs: readonly string[] | undefined;
   /** Undoes its steps when the run ends. */
   readonly cleanup: Cleanup;
   /** The same for everything that all runs of the suite share. */
@@ -83,6 +86,9 @@ export interface PublishedTable {
   readonly rows: readonly (readonly [string, ...string[]])[];
 }
 
+/** The cells of each row, beginning with the heading. */
+export type TextTable = readonly (readonly string[])[];
+
 export interface Suite {
   readonly name: string;
   readonly title: string;
@@ -102,7 +108,9 @@ export interface Suite {
   /** Builds or downloads what the suite needs, while the benchmark still has the machine's network. */
   readonly prepare?: () => Promise<unknown>;
   /** Its own section of docs/reference/performance.md, which `--publish` can write without the other suites. */
-  readonly tables?: readonly PublishedTable[];
+  readonly tables?: readonly PublishedTable[] | ((report: Report) => readonly TextTable[]);
+  /** What a run prints in place of the table with a row for each line. */
+  readonly printed?: (report: Report) => readonly TextTable[];
   /** The programs whose versions stand below those tables. */
   readonly tools?: readonly Tool[];
   /** The suite takes so long that it only runs if `--only` names it. */

@@ -3,6 +3,7 @@
 import type { Suite } from './suite.ts';
 import { acls } from './suites/acls.ts';
 import { agent } from './suites/agent.ts';
+import { breadth } from './suites/breadth.ts';
 import { bridge } from './suites/bridge.ts';
 import { checkPerf } from './suites/check-perf.ts';
 import { clients } from './suites/clients.ts';
@@ -63,6 +64,7 @@ export const suites: readonly Suite[] = [
   usage,
   health,
   agent,
+  breadth,
   machine,
   memory,
   mixed,
