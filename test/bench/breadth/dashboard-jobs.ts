@@ -2,7 +2,7 @@
 
 import { ask, type Job, job, type Mark, type More, type Step, type Turn } from './job.ts';
 
-/** Reads the page's stream until the services have arrived. It stays open, as in a browser. */
+/** Reads the page's stream until the services have arrived. Each sample opens it anew, and keeps it open. */
 async function openPage({ system, cleanup }: Turn): Promise<void> {
   if (!system.isOurs) return;
   const stream = await system.request('edge', openPage.line);
