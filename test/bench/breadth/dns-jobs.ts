@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { createSocket } from 'node:dgram';
-import { once } from 'node:events';
 import { connect } from 'node:net';
 import { buildQuery } from '../../dns/harness/build-query.ts';
 import { address, buildReply } from '../../dns/harness/build-reply.ts';
 import { decodeMessage } from '../../dns/harness/decode-message.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import { expanded, type Job, job, numberOf, run, type Step, until } from './job.ts';
 
 /** `question` is a transport, a type and a name. The answer must have at least `least` records. */
@@ -23,7 +23,7 @@ function lookUp(question: string, least: number | string, peer = question): Step
 async function overUdp(query: Buffer, port: number): Promise<Buffer> {
   await using socket = createSocket('udp4');
   socket.send(query, port, '127.0.0.1');
-  return (await once(socket, 'message', { signal: AbortSignal.timeout(10_000) }))[0];
+  return (await nextEvent(socket, 'message'))[0];
 }
 
 async function overTcp(query: Buffer, port: number): Promise<Buffer> {
@@ -44,7 +44,7 @@ const serveRecursor: Step = async ({ system, cleanup }) => {
     socket.send(buildReply(query, { answer: [[name, 'A', 60, address('127.0.0.9')]] }), port, '127.0.0.1');
   });
   cleanup.teardown(() => socket[Symbol.asyncDispose]());
-  await once(socket.bind(system.place.ports.recursor, '127.0.0.1'), 'listening');
+  await nextEvent(socket.bind(system.place.ports.recursor, '127.0.0.1'), 'listening');
 };
 
 const alias = lookUp('udp A basket.service.consul', 3, 'udp A query-1.query.consul');

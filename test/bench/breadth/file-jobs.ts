@@ -1,11 +1,11 @@
 // Jobs with definition files, each of which has a service with an HTTP check.
 
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { nextEvent } from '../../harness/next-event.ts';
 import { command } from './command-jobs.ts';
 import { ask, type Job, job, repeated, type Step, until, write } from './job.ts';
 
@@ -15,7 +15,7 @@ const probed = new Set<string | undefined>();
 const serveChecks: Step = async ({ system, cleanup }) => {
   const server = createServer(({ url }, response) => response.end(String(probed.add(url).size)));
   cleanup.teardown(() => server.close().closeAllConnections());
-  await once(server.listen(system.place.ports.checked, '127.0.0.1'), 'listening');
+  await nextEvent(server.listen(system.place.ports.checked, '127.0.0.1'), 'listening');
 };
 
 const writeFiles = (folder: string): Step[] => [

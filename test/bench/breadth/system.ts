@@ -1,7 +1,6 @@
 // One product at one size: its two processes, the ways to reach them, and the processor time that it has used.
 
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync, readFileSync } from 'node:fs';
 import http, { type IncomingMessage } from 'node:http';
 import https from 'node:https';
@@ -10,11 +9,13 @@ import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { nodeFlag } from '../../../deploy/package/node-flag.ts';
 import { eventually, Hopeless } from '../../harness/eventually.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import { cleanEnvironment, type Running, rollcallBin, spawnProgram } from '../../harness/rollcall.ts';
 import type { Cleanup } from '../cleanup.ts';
 import { exactProcessMs } from '../processor-time.ts';
 import { adminFiles, argvOf, firstToken, type Place, type Role, urlOf } from './programs.ts';
 
+const commandMsMax = 180_000;
 const programs: Readonly<Record<string, readonly string[]>> = {
   rollcall: [process.execPath, nodeFlag, rollcallBin],
   consul: ['consul'],
@@ -83,7 +84,7 @@ export class System {
     const headers = { 'Content-Length': Buffer.byteLength(body), ...(token && { 'X-Consul-Token': token }) };
     const url = `${urlOf(this.place, role)}${words.join(' ')}`;
     const request = (this.place.tls ? https : http).request(url, { method, headers, agent: this.#agent });
-    return (await once(request.end(body), 'response'))[0];
+    return (await nextEvent(request.end(body), 'response'))[0];
   }
 
   /**
@@ -109,7 +110,7 @@ export class System {
     const shell = spawn('bash', ['-c', script, 'bash', ...programs[product.name]!], options);
     this.#cleanup.teardown(() => shell.exitCode ?? process.kill(-shell.pid!, 'SIGKILL'));
     const streams = [shell.stdout!, shell.stdio[3] as Readable];
-    const [[code], output, times] = await Promise.all([once(shell, 'exit'), ...streams.map(text)]);
+    const [[code], output, times] = await Promise.all([nextEvent(shell, 'exit', commandMsMax), ...streams.map(text)]);
     // The second line has the user and the system time of the shell's children.
     for (const [, minutes, seconds] of times!.split('\n')[1]!.matchAll(/(\d+)m([\d.]+)s/g))
       this.#otherMs += (Number(minutes) * 60 + Number(seconds)) * 1000;
