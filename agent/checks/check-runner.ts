@@ -35,6 +35,11 @@ const pausedMsMin = 50;
 /** How long such a probe goes on. */
 const afterPauseMs = 1000;
 const startupProbes = 30;
+/** Probes with a long interval start at multiples of this, so the process wakes once for several of them. */
+const tickMs = 250;
+const tickedPauseMsMin = 10 * tickMs;
+/** Without a reason, each abort would make an exception with its stack. */
+const isOver = new Error('the probe is over');
 
 export interface CheckSchedule extends FlapThresholds {
   readonly intervalMs: number;
@@ -155,7 +160,7 @@ export class CheckRunner {
       if (settled) return;
       settled = true;
       timeout?.cancel();
-      controller.abort();
+      controller.abort(isOver);
       this.#abort = undefined;
       leave();
       if (!this.#stopped) this.#settled(result, clock.monotonicMs() - startedMs);
@@ -210,7 +215,7 @@ export class CheckRunner {
     if (!isAdditional)
       this.#additionalUntilMs = this.#isAwaited ? startedMs + schedule.intervalMs - startupIntervalMs : 0;
     this.#answered = tookMs < schedule.timeoutMs;
-    this.#dueMs = this.#after(Math.max(0, this.#pauseMs() - tookMs));
+    this.#dueMs = this.#after(Math.max(0, this.#nextStartMs(startedMs) - clock.monotonicMs()));
     const changed = before.status !== this.#state.status || before.summary !== this.#state.summary;
     if (changed) onChange(this.#state, before);
     if (changed || wasInDoubt || streak !== this.#window.streak) onMemory?.();
@@ -219,6 +224,13 @@ export class CheckRunner {
   /** The instance is out of the answers, perhaps only because its process has not started yet. */
   get #isAwaited(): boolean {
     return !this.#everGood && this.#state.status !== 'passing' && this.#probes < startupProbes;
+  }
+
+  #nextStartMs(startedMs: number): number {
+    const pauseMs = this.#pauseMs();
+    // Rounding would change any other interval.
+    const isTicked = pauseMs >= tickedPauseMsMin && this.#options.schedule.intervalMs % tickMs === 0;
+    return isTicked ? Math.round((startedMs + pauseMs) / tickMs) * tickMs : startedMs + pauseMs;
   }
 
   /** The time from the start of one probe to the start of the next. */
