@@ -13,6 +13,7 @@ import { type MethodName, methods, type Service } from '../wire/api/generated/se
 import { lagReportName } from '../wire/api/lag-report.ts';
 import type { Method } from '../wire/api/method.ts';
 import { proxyPathName } from '../wire/api/proxy-path.ts';
+import { receivedRange } from '../wire/api/received-range.ts';
 import { authenticatedCalls } from './auth/authenticated-calls.ts';
 import { LoginPace, type LoginPaceOptions } from './auth/login-pace.ts';
 import type { UserPassword } from './auth/token-keeper.ts';
@@ -335,12 +336,14 @@ function poolService({ pool, guard, options, connectTimeoutMs, leader, watches }
     return upstream;
   };
 
-  const calls = Object.entries(methods).map(([name, method]) => [
-    name,
-    method.requestStream || method.responseStream
-      ? (call: Call, out: Outbound<unknown>) => stream(method as Method, call, out)
-      : (request: unknown, call: Call) => counted(unary(method as Method, request, call), call),
-  ]);
+  const calls = Object.entries({ ...methods, range: { ...methods.range, response: receivedRange } }).map(
+    ([name, method]) => [
+      name,
+      method.requestStream || method.responseStream
+        ? (call: Call, out: Outbound<unknown>) => stream(method as Method, call, out)
+        : (request: unknown, call: Call) => counted(unary(method as Method, request, call), call),
+    ],
+  );
   // The table has every method of `Service` with its types (`satisfies` in service.ts), but a loop
   // cannot express that.
   return Object.fromEntries(calls) as Service;
