@@ -51,7 +51,10 @@ export class HotAnswer {
     if (ageMs !== this.#statedMs) this.#headers = { ...this.#headers, 'X-Consul-LastContact': lastContactText(ageMs) };
     this.#statedMs = ageMs;
     const isUsual = index === this.read?.index;
-    response.writeHead(200, isUsual ? this.#headers : { ...this.#headers, 'X-Consul-Index': String(index) });
+    const headers = isUsual ? this.#headers : { ...this.#headers, 'X-Consul-Index': String(index) };
+    // The policy for browsers may have set it.
+    const varies = response.getHeader('Vary');
+    response.writeHead(200, varies === undefined ? headers : { ...headers, Vary: `${varies}, ${headers.Vary}` });
     response.end(this.#body);
   }
 }

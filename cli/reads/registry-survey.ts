@@ -7,7 +7,7 @@ import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { get } from '../../common/wire/api/txn.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { instanceRecords } from '../../registry/records/instances/instance-value.ts';
-import { type InstanceSummary, summaryRecord, vouching } from '../../registry/records/keeper/instance-summary.ts';
+import { type InstanceSummary, readSummary, vouching } from '../../registry/records/keeper/instance-summary.ts';
 import { nodeOfSlot } from '../../registry/records/layouts/instance-slot.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { askCluster, storeOf } from '../cluster-call.ts';
@@ -54,10 +54,8 @@ interface KeyedService extends CountedService {
 
 export async function surveyRegistry(session: Session, options: SurveyOptions = {}): Promise<Survey> {
   // Nobody sums up the layouts of other systems, which may add instances to any service.
-  const summary = options.layouts?.length ? undefined : await ifAllowed(summaryRecord.get(storeOf(session)));
-  // A record that knows more than its own revision was copied from another cluster.
-  const isOurs = summary !== undefined && summary.record.through < summary.modRevision;
-  const survey = isOurs ? await readPart(session, summary.record, options) : undefined;
+  const summary = options.layouts?.length ? undefined : (await ifAllowed(readSummary(storeOf(session))))?.summary;
+  const survey = summary && (await readPart(session, summary, options));
   return survey ?? { ...(await readRegistry(session, undefined, options)), counted: [] };
 }
 

@@ -5,7 +5,7 @@ import type { Task } from '../../common/runtime/tasks/task.ts';
 import { EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { put } from '../../common/wire/api/txn.ts';
 import { instanceRecords } from '../records/instances/instance-value.ts';
-import { othersMax, summaryRecord, vouching } from '../records/keeper/instance-summary.ts';
+import { othersMax, readSummary, summaryRecord, vouching } from '../records/keeper/instance-summary.ts';
 import { nodeOfSlot } from '../records/layouts/instance-slot.ts';
 import { hasPrefix, parseInstance } from '../records/layouts/key-layout.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
@@ -20,6 +20,7 @@ export class SumUpInstances implements Duty {
   readonly #context: TermContext;
   readonly #task: Task;
   readonly #records: typeof instanceRecords;
+  #cluster = '';
   /** The instances that were not plain at the revision `#through`, which is 0 before the first read. */
   #others = new Set<string>();
   #through = 0;
@@ -53,7 +54,8 @@ export class SumUpInstances implements Duty {
   /** Parses only the instances that the stored summary does not vouch for. */
   async #load(): Promise<void> {
     const { prefix, service } = this.#context;
-    const isVouched = vouching((await summaryRecord.under(prefix).get({ service, call: keeperCall }))?.record);
+    const { cluster, summary } = await readSummary({ service, call: keeperCall }, prefix);
+    const isVouched = vouching(summary);
     const others = new Set<string>();
     let changes = 0;
     const through = await eachBelow(service, { below: this.#records.prefix }, (kv) => {
@@ -62,7 +64,7 @@ export class SumUpInstances implements Duty {
       changes++;
       if (!this.#isPlain(kv)) others.add(name);
     });
-    [this.#others, this.#through, this.#changes] = [others, through, changes];
+    [this.#cluster, this.#others, this.#through, this.#changes] = [cluster, others, through, changes];
   }
 
   /** Whether its key says all that an overview needs: it passes, and it runs on the node of its slot. */
@@ -76,9 +78,8 @@ export class SumUpInstances implements Duty {
   async #write(): Promise<void> {
     if (this.#others.size > othersMax) return;
     const [record, changes] = [summaryRecord.under(this.#context.prefix), this.#changes];
-    await this.#context.term.write([
-      put(record.key(), record.format({ through: this.#through, others: [...this.#others] })),
-    ]);
+    const summary = { cluster: this.#cluster, through: this.#through, others: [...this.#others] };
+    await this.#context.term.write([put(record.key(), record.format(summary))]);
     this.#changes -= changes;
   }
 }

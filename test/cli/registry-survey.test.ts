@@ -73,4 +73,13 @@ test('with a summary of any age, overviews are those of the whole registry', asy
   const through = (await put('s30', 0, { status: 'critical' })).header.revision;
   await call('put', { key: summaryRecord.key(), value: JSON.stringify({ ...JSON.parse(written), through: +through }) });
   t.regex((await run('service list')).stdout, /^s30 +2 +2 +-$/m);
+
+  // One from another cluster is believed neither by commands nor by the next keeper.
+  for (const copied of [{ through: +through, cluster: 'abc' }, { through: 1_000_000 }]) {
+    const foreign = JSON.stringify({ ...JSON.parse(written), ...copied });
+    await call('put', { key: summaryRecord.key(), value: foreign });
+    t.regex((await run('service list')).stdout, /^s30 +1 +2 /m);
+  }
+  await startRollcall(t, ['agent', `--endpoints=${endpoint}`, `--http-addr=${port}`]);
+  t.true(await eventually('a new summary', async () => (await summary()).includes('"s30/n0~i0~0"')));
 });

@@ -1,3 +1,4 @@
+import { IncomingMessage, ServerResponse } from 'node:http';
 import test from 'ava';
 import { CachedAnswer, cachedOctetsMax } from '../../../agent/api/answer-cache.ts';
 import { HotAnswers } from '../../../agent/api/hot-answers.ts';
@@ -38,4 +39,13 @@ test('an answer that outlives a change can still get its compressed form', async
   void later.compressed();
   await later.whenCompressed;
   t.truthy(hot.find({ method: 'GET', url: '/', headers: { 'accept-encoding': 'gzip' } }));
+});
+
+test('an answer still varies by what the policy for browsers has named', (t) => {
+  const hot = new HotAnswers(() => true);
+  const answer = new CachedAnswer(Buffer.from('[]'));
+  hot.add('/', new Catalog([rollcallLayout()]), { answer, headers: { Vary: 'Accept-Encoding' }, ageMs: () => 0 });
+  const response = new ServerResponse(new IncomingMessage()).setHeader('Vary', 'Origin');
+  hot.find({ method: 'GET', url: '/', headers: {} }).send(response);
+  t.is(response.getHeader('Vary'), 'Origin, Accept-Encoding');
 });
