@@ -1,4 +1,5 @@
 // `rollcall run` without --endpoints on a host with the package.
+// The tests are serial, because a supervisor takes all new children of its process for its job.
 
 import { createServer } from 'node:net';
 import test from 'ava';
@@ -17,7 +18,7 @@ function wrap(file: (path: string) => string, program: string): Promise<number> 
   return runWrapped(argv, { shell, clock: realClock, random: systemRandom }, file);
 }
 
-test('a wrapped process is registered in the cluster of the host', async (t) => {
+test.serial('a wrapped process is registered in the cluster of the host', async (t) => {
   const endpoint = `http://${await startCoreNode(t)}`;
   const file = () => `ROLLCALL_LISTEN_CLIENT_URLS=http://127.0.0.1:1\nROLLCALL_ENDPOINTS=${endpoint}\n`;
   const program = `
@@ -30,21 +31,24 @@ test('a wrapped process is registered in the cluster of the host', async (t) => 
   t.is(await wrap(file, program), 42);
 });
 
-test('on a host that has joined, a process waits for the agent, although the settings have no token', async (t) => {
-  let requests = 0;
-  const cluster = createServer((socket) => {
-    requests++;
-    socket.destroy();
-  });
-  await nextEvent(cluster.listen(0, '127.0.0.1'), 'listening');
-  t.teardown(() => cluster.close());
-  const file = (path) =>
-    path.endsWith('/joined') ? '' : `ROLLCALL_ENDPOINTS=http://127.0.0.1:${cluster.address().port}\n`;
-  t.is(await wrap(file, 'setTimeout(process.exit, 1000, 7)'), 7);
-  t.is(requests, 0);
-});
+test.serial(
+  'on a host that has joined, a process waits for the agent, although the settings have no token',
+  async (t) => {
+    let requests = 0;
+    const cluster = createServer((socket) => {
+      requests++;
+      socket.destroy();
+    });
+    await nextEvent(cluster.listen(0, '127.0.0.1'), 'listening');
+    t.teardown(() => cluster.close());
+    const file = (path) =>
+      path.endsWith('/joined') ? '' : `ROLLCALL_ENDPOINTS=http://127.0.0.1:${cluster.address().port}\n`;
+    t.is(await wrap(file, 'setTimeout(process.exit, 1000, 7)'), 7);
+    t.is(requests, 0);
+  },
+);
 
-test('settings of the host that cannot be used do not keep the process from running', async (t) => {
+test.serial('settings of the host that cannot be used do not keep the process from running', async (t) => {
   const denied = (): string => {
     throw Object.assign(new Error('permission denied'), { code: 'EACCES' });
   };
