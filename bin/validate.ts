@@ -1,25 +1,18 @@
 // `rollcall validate`: checks files with the readers that the roles use, and prints what they find.
 // It opens no connection and runs no check.
 
-import { statSync } from 'node:fs';
-import { join } from 'node:path';
-import { readDefinitionDirectory, readDefinitionFile } from '../agent/definitions/definition-directory.ts';
-import { DefinitionFiles, type FileContent } from '../agent/definitions/definition-files.ts';
-import { readSettingsFiles, type SettingsFile, settingsBudget } from '../cli/apply/settings-files.ts';
-import { isSettings, readSettings } from '../cli/apply/settings-reader.ts';
 import { loadOptions } from '../common/config/load-options.ts';
 import { defineOptions } from '../common/config/option.ts';
 import { rowsIn } from '../common/config/option-rows.ts';
 import { flagsHelp } from '../common/config/option-text.ts';
 import { type FileFinding, findingOf, findingText } from '../common/files/file-finding.ts';
 import { readUserText } from '../common/files/user-file.ts';
-import { attempt } from '../common/runtime/attempt.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { parseRoutesFile } from '../proxy/routes/parse-routes.ts';
 import { validateSummary } from './help.ts';
 import type { RunContext } from './process-shell.ts';
-import { complain } from './process-shell.ts';
 import { roleNames } from './roles.ts';
+import { checkPaths } from './validate-paths.ts';
 import { settingsFindings } from './validate-settings.ts';
 
 const section = 'Flags';
@@ -49,8 +42,9 @@ const help = `rollcall validate - ${validateSummary}
 
 Usage: rollcall validate [flags] [PATH…]
 
-Each PATH is a definition file or a directory of them. Together, they count as the files of one agent.
-A PATH with settings for "rollcall apply" is recognized, and checked as that command would read it.
+Each PATH is a file or a directory, which is read with its subdirectories. Each file is checked as what it
+contains: service definitions, or settings for "rollcall apply". The definitions that the PATHs name count
+as the files of one agent, and those of each subdirectory as the files of another.
 
 ${flagsHelp(options)}
 `;
@@ -65,7 +59,8 @@ export async function runValidate(argv: readonly string[], { shell }: RunContext
   if (!hasSettings && routesFile === '' && !hasPaths) {
     throw new UsageError('nothing to validate: expected PATH…, --routes-file or --role');
   }
-  const { services, findings } = await readPaths(loaded.positionals, loaded.values.file);
+  const { services, findings: ofPaths } = await checkPaths(loaded.positionals, loaded.values.file);
+  const findings = [...ofPaths];
   if (routesFile !== '') findings.push(...routesFindings(routesFile));
   if (role !== undefined) findings.push(...(await settingsFindings(role, configFile, envFile)));
   const errors = findings.filter(({ severity }) => severity === 'error').length;
@@ -75,58 +70,6 @@ export async function runValidate(argv: readonly string[], { shell }: RunContext
   const lines = [...findings.map(findingText), `${valid ? 'valid' : 'not valid'}; ${counts}`];
   shell.print(`${writeOut === 'json' ? JSON.stringify({ valid, services, problems: findings }) : lines.join('\n')}\n`);
   return valid ? 0 : 1;
-}
-
-/** A path counts as settings for `apply` if one of its files has some. */
-async function readPaths(paths: readonly string[], named: readonly string[]): ReturnType<typeof readDefinitions> {
-  const budget = settingsBudget();
-  const [definitions, files]: [string[], SettingsFile[]] = [[], await readSettingsFiles(named, process.stdin, budget)];
-  for (const path of paths) {
-    const read = await readSettingsFiles([path], process.stdin, budget);
-    const isOnceOnly = path === '-' || attempt(() => statSync(path).isFIFO());
-    if (isOnceOnly || read.some((file) => 'documents' in file && file.documents.some(isSettings))) files.push(...read);
-    else definitions.push(path);
-    if (read.length === 1 && read.every(hasNoService))
-      complain(`If ${path} has the settings of a role, use: rollcall validate --role host --config-file ${path}`);
-  }
-  const [defined, settings] = [await readDefinitions(definitions), readSettings(files)];
-  return { services: defined.services + settings.services.size, findings: [...defined.findings, ...settings.findings] };
-}
-
-function hasNoService(file: SettingsFile): boolean {
-  const tree = 'documents' in file ? file.documents[0]?.tree : undefined;
-  return (
-    tree !== undefined && 'fields' in tree && ![...tree.fields.keys()].some((key) => /^(?:service|check)s?$/i.test(key))
-  );
-}
-
-async function readDefinitions(paths: readonly string[]): Promise<{ services: number; findings: FileFinding[] }> {
-  const files = new Map<string, FileContent>();
-  const unreadable: FileFinding[] = [];
-  for (const path of paths) {
-    try {
-      if (statSync(path).isDirectory()) {
-        for (const [name, content] of await readDefinitionDirectory(path)) files.set(join(path, name), content);
-      } else {
-        const content = (await readDefinitionFile(path)) ?? { error: 'does not exist' };
-        // A file that was named must not pass without being read.
-        files.set(join(path), 'isSkipped' in content ? { error: content.error } : content);
-      }
-    } catch (error) {
-      unreadable.push(findingOf(path, error));
-    }
-  }
-  const { services, problems } = new DefinitionFiles({ node: 'NODE', runsScripts: true }).load(files);
-  const findings = problems.map(
-    ({ source, line, field, message, isWarning }): FileFinding => ({
-      file: source,
-      line: line ?? null,
-      severity: isWarning ? 'warning' : 'error',
-      field,
-      message,
-    }),
-  );
-  return { services: services.length, findings: [...unreadable, ...findings] };
 }
 
 function routesFindings(path: string): readonly FileFinding[] {
