@@ -11,6 +11,9 @@ const shownCharsMax = 200;
 /** A socket, a URL up to its path, `host:port` or a number, with the separator of a list. */
 const address = /^(?:unixs?:\/\/[\w./-]*|[a-z]+:\/\/[\w.:*@[\]-]*|[\w.:[\]-]*:\d{1,5}\b|[\d.+-]+)[,; ]*/i;
 
+/** A text in quotes after one of these words is ours, although the user may have typed it too. */
+const adviceWords = ['command', 'mean', 'write', 'run', 'use', 'see', 'try', 'or'];
+
 /** The addresses and numbers at the start of the first line, and four characters of a longer rest. */
 export function excerpt(value: string): string {
   const line = maskBrokenUrls(value.split('\n', 1)[0]!);
@@ -34,9 +37,10 @@ export function withoutValues(message: string, values: readonly string[]): strin
     .flatMap((value) => [value, maskBrokenUrls(value)])
     .join('\0')
     .toLowerCase();
-  const shortened = plain.replace(/(?<!command |mean |\\)"((?:[^"\\]|\\.)*)"/gs, (whole, inner: string) => {
+  const shortened = plain.replace(/(?<!\\)"((?:[^"\\]|\\.)*)"/gs, (whole, inner: string, at: number) => {
     const text = String(jsonIn(whole) ?? inner).replace(/(?:…|\.{3})$/, '');
-    return known.includes(text.toLowerCase()) && excerpt(text) !== text ? `"${excerpt(text)}"` : whole;
+    const isAdvice = adviceWords.some((word) => plain.endsWith(` ${word} `, at));
+    return !isAdvice && known.includes(text.toLowerCase()) && excerpt(text) !== text ? `"${excerpt(text)}"` : whole;
   });
   return withoutLines(shortened, values);
 }
