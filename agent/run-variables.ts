@@ -1,6 +1,7 @@
 // Reads the variables of `rollcall run --env-from` before the command starts. A command never starts without them.
 
 import { isDenied } from '../common/client/is-denied.ts';
+import { AnswerTooLong } from '../common/http/http-error.ts';
 import { printableLine } from '../common/printable-text.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { type RoleEnvironment, StartError } from '../common/runtime/role.ts';
@@ -13,16 +14,20 @@ import type { RunTarget } from './run-target.ts';
 const patienceMs = 15_000;
 const retryMs = 500;
 
+export const tooLargeText =
+  'the keys are too large for the variables of a process, which may have about 2 MiB together';
+
 /** A later folder wins. Rejects with a StartError. */
 export async function readKeyVariables(
   folders: readonly string[],
   target: Pick<RunTarget, 'readKeys'>,
-  { clock, log }: RoleEnvironment,
+  { clock }: RoleEnvironment,
 ): Promise<Record<string, string>> {
   const all = new Map<string, string>();
   const endMs = clock.monotonicMs() + patienceMs;
   const read = (folder: string): ReturnType<RunTarget['readKeys']> =>
     target.readKeys(folder).catch(async (error: unknown) => {
+      if (error instanceof AnswerTooLong) throw new Error(tooLargeText, { cause: error });
       if (error instanceof AgentRefusal || isDenied(error) || clock.monotonicMs() >= endMs) throw error;
       await sleep(clock, retryMs);
       return read(folder);
@@ -33,11 +38,9 @@ export async function readKeyVariables(
       if (folder === '/') throw new Error('expected a folder of keys, such as shop/config');
       const entries = await read(folder);
       if (entries.length === 0) throw new Error('there is no key below it, or ACLs hide them all');
-      const { skipped, variables } = keyVariables(folder, entries);
-      for (const text of skipped) log.warn(`--env-from: ${printableLine(text)}`);
-      for (const [name, value] of variables) all.set(name, value);
+      for (const [name, value] of keyVariables(folder, entries)) all.set(name, value);
     } catch (error) {
-      throw new StartError(`--env-from ${given}: ${messageOf(error)}`, { cause: error });
+      throw new StartError(`--env-from ${given}: ${printableLine(messageOf(error))}`, { cause: error });
     }
   }
   return Object.fromEntries(all);

@@ -13,7 +13,7 @@ import { hasFromTerminal, onProcessSignals } from '../common/job/job-signals.ts'
 import { anyPortRange } from '../common/linux/sockets.ts';
 import type { Timer } from '../common/runtime/clock.ts';
 import { randomMark } from '../common/runtime/random.ts';
-import { type RoleEnvironment, UsageError } from '../common/runtime/role.ts';
+import { type RoleEnvironment, StartError, UsageError } from '../common/runtime/role.ts';
 import { realProbes } from './checks/create-probe.ts';
 import { probeLookup } from './checks/probe-lookup.ts';
 import { type ListeningSocket, listeningSockets } from './exec/listening-sockets.ts';
@@ -24,7 +24,7 @@ import { WrappedService } from './exec/wrapped-service.ts';
 import { resolveIdentity } from './identity.ts';
 import { options } from './run-options.ts';
 import { openTarget, type RunSurroundings, type RunTarget } from './run-target.ts';
-import { readKeyVariables } from './run-variables.ts';
+import { readKeyVariables, tooLargeText } from './run-variables.ts';
 
 /**
  * How long the start of the process waits for its address, which requires an answer from the
@@ -95,6 +95,8 @@ export async function run(request: RunRequest): Promise<number> {
     return await serve({ job, target, flags: { ...flags, id }, reachFlags, defaults, environment }, signals);
   } catch (error) {
     if (!(error instanceof JobStartError)) throw error;
+    if (error.code === 'E2BIG' && values.envFrom.length > 0)
+      throw new StartError(`--env-from ${values.envFrom.join(', ')}: ${tooLargeText}`, { cause: error });
     const reason = { ENOENT: 'not found', EACCES: 'not executable' }[error.code] ?? error.message;
     log.error(`cannot start ${JSON.stringify(command[0])}: ${reason}`);
     // As in POSIX shells.

@@ -8,6 +8,7 @@ import { keyBytes } from '../../registry/records/kv/kv-records.ts';
 
 /** Linux refuses to start a program with a longer variable. */
 const variableBytesMax = 128 * 1024 - 1;
+const problemsMax = 5;
 
 /**
  * The permission to write a key must not be one to run code on a host, or to read its traffic. These variables say
@@ -24,29 +25,32 @@ const forbidden = `
   NOTIFY_SOCKET LISTEN_FDS LISTEN_PID ROLLCALL_* CONSUL_HTTP_* ETCDCTL_*`;
 const forbiddenName = new RegExp(`^(?:${forbidden.trim().replace(/\s+/g, '|').replaceAll('*', '.*')})$`, 'i');
 
-export interface KeyVariables {
-  readonly variables: ReadonlyMap<string, string>;
-  /** Why keys are left out. No text has a value. */
-  readonly skipped: readonly string[];
-}
+/** These fit a pattern above, but are ordinary settings. LaunchDarkly's names begin with LD_. */
+const harmlessName =
+  /^(?:PYTHON(?:UNBUFFERED|DONTWRITEBYTECODE|FAULTHANDLER|HASHSEED|UTF8)|LD_(?:SDK_KEY|MOBILE_KEY|CLIENT_SIDE_ID))$/;
 
-/** Keys and `folder` are in latin1. Throws an Error if two keys have the same variable. */
-export function keyVariables(folder: string, entries: readonly Pick<KvEntry, 'key' | 'value'>[]): KeyVariables {
-  const [variables, skipped] = [new Map<string, string>(), [] as string[]];
+/** Keys and `folder` are in latin1. Throws an Error, which has no value, unless each key has a variable of its own. */
+export function keyVariables(folder: string, entries: readonly Pick<KvEntry, 'key' | 'value'>[]): Map<string, string> {
+  const [variables, problems] = [new Map<string, string>(), [] as string[]];
   // Consul's page makes a key with a slash at its end for each folder.
   for (const { key, value } of entries.filter((entry) => !entry.key.endsWith('/'))) {
     const name = key.slice(folder.length).replace(/[/.-]/g, '_');
-    const problem = problemOf(name, value);
-    if (variables.has(name)) throw new Error(`${keyBytes(key)} and another key would both set ${name}`);
-    if (problem === undefined) variables.set(name, value.toString());
-    else skipped.push(`${keyBytes(key)} is left out: ${problem}`);
+    const problem = variables.has(name) ? `another key sets ${name} too` : problemOf(name, value);
+    if (problem !== undefined) problems.push(`${keyBytes(key)}: ${problem}`);
+    variables.set(name, value.toString());
   }
-  return { variables, skipped };
+  if (problems.length === 0) return variables;
+  const more = problems.length > problemsMax ? `; and ${problems.length - problemsMax} more` : '';
+  throw new Error(
+    `${problems.slice(0, problemsMax).join('; ')}${more}; change such keys, or move them out of the folder`,
+  );
 }
 
 function problemOf(name: string, value: Buffer): string | undefined {
   if (!/^[A-Za-z_]\w*$/.test(name)) return 'its name is not that of a variable';
-  if (forbiddenName.test(name)) return `a key may not set ${name}`;
+  // An interactive shell reads the file that ENV names. A plain word is the name of a stage.
+  const isHarmless = harmlessName.test(name) || (name.toUpperCase() === 'ENV' && /^[\w-]*$/.test(value.toString()));
+  if (forbiddenName.test(name) && !isHarmless) return `a key may not set ${name}`;
   if (value.includes(0) || !isUtf8(value)) return 'its value is not text';
   return name.length + 1 + value.length > variableBytesMax ? 'its value is too long for a variable' : undefined;
 }

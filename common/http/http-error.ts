@@ -21,3 +21,6 @@ export class HttpError extends Error {
 export class HttpTimeout extends Error {
   readonly code = 'ETIMEDOUT';
 }
+
+/** The body of the response exceeds the caller's limit. */
+export class AnswerTooLong extends Error {}

@@ -10,7 +10,7 @@ import { realClock } from '../runtime/real-clock.ts';
 import { formatDuration } from '../runtime/units.ts';
 import { sleep } from '../runtime/wait.ts';
 import { type ClientTls, connectTls, publicTls } from '../tls/client-tls.ts';
-import { HttpTimeout } from './http-error.ts';
+import { AnswerTooLong, HttpTimeout } from './http-error.ts';
 
 const repeatsMax = 3;
 const shortPauseMsMax = 5_000;
@@ -156,7 +156,7 @@ function responseOf(body: IncomingMessage, { url }: HttpServer, clock: Clock): H
       let bytes = 0;
       for await (const chunk of chunks<Buffer>()) {
         bytes += chunk.length;
-        if (bytes > bytesMax) throw new Error(`${url.host} answered more than ${bytesMax} bytes`);
+        if (bytes > bytesMax) throw new AnswerTooLong(`${url.host} answered more than ${bytesMax} bytes`);
         parts.push(chunk);
       }
       return Buffer.concat(parts).toString();
