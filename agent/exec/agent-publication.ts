@@ -179,5 +179,7 @@ function fieldsOf(definition: ServiceDefinition): DefinitionFields {
 /** The check does not run before the address of the host is known. */
 function checkOf({ checks, definition, status }: LocalService): Pick<RunReport, 'check'> {
   const [check] = definition.checks;
-  return check === undefined ? {} : { check: { name: check.name, status, output: checks[0]?.state.summary ?? '' } };
+  if (check === undefined) return {};
+  const kind = `${check.target.kind}:${check.id}`;
+  return { check: { name: check.name, kind, status, output: checks[0]?.state.summary ?? '' } };
 }

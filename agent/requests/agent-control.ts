@@ -22,7 +22,7 @@ export interface AgentControl {
   checks(id: string): readonly LocalCheck[];
   readonly nodeHealth: NodeHealth;
   readonly registrations: Pick<ApiSource, keyof ApiSource>;
-  readonly runs: Pick<RunSource, 'announce' | 'report' | 'end'>;
+  readonly runs: Pick<RunSource, 'announce' | 'end' | 'idOf' | 'report'>;
   /** The polls whose key is the id of a service end when it changes. */
   readonly polls: LongPolls;
   reload(): Promise<readonly string[]>;

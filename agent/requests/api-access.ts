@@ -123,8 +123,7 @@ export class ApiAccess {
     if (secret !== undefined && acls?.isOn && acls.isCredential(secret))
       return this.callerOf(client, '').access.has(need);
     if ((socket as Partial<TLSSocket>).authorized) return true;
-    if (isForwarded(client)) return false;
-    const user = socket.remoteAddress === undefined ? peerUser(socket) : await socketUser(socket);
+    const user = await clientUser(client);
     return user !== undefined && (user === 0 || user === process.getuid?.());
   }
 
@@ -154,6 +153,12 @@ export class ApiAccess {
     if (scope === undefined) return 'ACL not found: this agent does not know the token';
     return right === 'read' || scope === 'write' ? undefined : 'Permission denied: this token may only read';
   }
+}
+
+/** The account of this machine that has made the request. Undefined if that is not known. */
+export async function clientUser(client: ApiClient): Promise<number | undefined> {
+  if (isForwarded(client)) return undefined;
+  return client.socket.remoteAddress === undefined ? peerUser(client.socket) : socketUser(client.socket);
 }
 
 /** Whether a reverse proxy without a certificate has passed the request on from another machine. */

@@ -1,4 +1,4 @@
-// What `rollcall run` and the agent of its host say to each other. Consul's requests would not do:
+// What `rollcall run` or the SDK, and the agent of its host, say to each other. Consul's requests would not do:
 // they have no priority, and do not tell whether a registration has reached the cluster.
 
 import * as v from 'valibot';
@@ -13,7 +13,7 @@ export const runPath = '/run';
 
 export interface AgentFacts {
   readonly node: string;
-  /** Empty while the agent does not know the address of its host. */
+  /** That of the host, or of a client on another machine. Empty while the agent does not know it. */
   readonly address: string;
   /** The agent has a user or a certificate for the cluster. */
   readonly usesCredentials: boolean;
@@ -21,12 +21,21 @@ export interface AgentFacts {
 
 /** The body of a PUT. It is always complete, so a repeat restores what an agent has lost. */
 export const runReportSchema = v.object({
-  /** As in a definition file, without checks. */
+  /** As in a definition file. The agent runs its checks, of which `rollcall run` sends none. */
   service: field.dictionary(v.unknown()),
   /** Without another report in this time, the instance leaves the answers. */
   ttl: v.string(),
   /** The state of the check that the wrapper runs, if it has one. */
-  check: v.optional(v.object({ name: field.string, status: v.picklist(checkStatuses), output: v.string() })),
+  check: v.optional(
+    v.object({
+      name: field.string,
+
+      /** `tcp:port`: its type and its id. */
+      kind: field.optionalText,
+      status: v.picklist(checkStatuses),
+      output: v.string(),
+    }),
+  ),
   /** As in the record of an instance. */
   httpPorts: v.optional(v.array(v.number())),
   isDraining: v.boolean(),
@@ -39,6 +48,8 @@ export type RunReport = field.Value<typeof runReportSchema>;
 
 export interface RunAnswer extends AgentFacts {
   readonly standing: Standing;
+  /** That of the instance, once the agent has it. */
+  readonly id?: string | undefined;
 }
 
 export interface Ending {

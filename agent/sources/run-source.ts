@@ -1,9 +1,10 @@
 // Turns the reports of `rollcall run` into a registration of the API with two TTL checks. One shows
 // that the wrapper lives, and removes the service once it has been silent for long. The other
-// repeats the wrapper's own check, which may fail for any time without removing it.
+// repeats the wrapper's own check, which may fail for any time without removing it. The SDK reports in the same way.
 
 import * as v from 'valibot';
 import { formatDuration } from '../../common/runtime/units.ts';
+import { isAliveCheck, stoppingReason } from '../../registry/records/instances/wrapped-checks.ts';
 import { requestSource } from '../definitions/consul-registration.ts';
 import { FieldReader, formatProblem } from '../definitions/field-reader.ts';
 import { readService } from '../definitions/read-service.ts';
@@ -17,9 +18,7 @@ import type { ApiSource } from './api-source.ts';
 import { type Permit, registrationNeeds, stateOf, subjectNeeds } from './local-needs.ts';
 import { type Ending, endingNote, type RunReport, runReportSchema } from './run-messages.ts';
 
-const drainReason = 'rollcall run is stopping the process';
 const wrapperPattern = /^[a-z0-9]{1,64}$/;
-const aliveCheckPattern = /^run:[a-z0-9]+$/;
 
 export interface RunSourceOptions {
   readonly table: ServiceTable;
@@ -36,12 +35,16 @@ export class RunSource {
     this.#options = options;
   }
 
-  /** Rejects with a Refusal. It does not wait for the disk: the next report repeats everything. */
-  async report(wrapper: string, body: unknown, permit?: Permit): Promise<Standing> {
+  /**
+   * Rejects with a Refusal. It does not wait for the disk: the next report repeats everything. `address` is that of a
+   * wrapper on another machine.
+   */
+  async report(wrapper: string, body: unknown, permit?: Permit, address?: string): Promise<Standing> {
     const { node, publisher, registrations, table } = this.#options;
     const aliveId = aliveCheckId(wrapper);
     const report = readReport(body);
-    const api = registrationOf(report, { aliveId, node });
+    const placed = address && !report.service.address ? { ...report.service, address } : report.service;
+    const api = registrationOf({ ...report, service: placed }, { aliveId, node });
     const { id } = api.definition;
     permit?.(...registrationNeeds(stateOf(table, node), api.definition));
     const own = this.#serviceOf(aliveId);
@@ -59,12 +62,12 @@ export class RunSource {
     // The store logs what it cannot save.
     void Promise.allSettled([
       registrations.report(aliveId, 'passing', ''),
-      check && registrations.report(`${aliveId}:check`, check.status, check.output),
+      check && registrations.report(wrappedCheckId(aliveId, check), check.status, check.output),
     ]);
     // A maintenance that somebody else has begun stays as it is.
     const { maintenance } = table.row(id);
-    if (isDraining ? maintenance === undefined : maintenance?.reason === drainReason) {
-      table.submit(id, { kind: 'maintenance', reason: isDraining ? drainReason : undefined });
+    if (isDraining ? maintenance === undefined : maintenance?.reason === stoppingReason) {
+      table.submit(id, { kind: 'maintenance', reason: isDraining ? stoppingReason : undefined });
     }
     const standing = await publisher.standingOf(id);
     const withheld = standing.kind === 'registered' ? this.#withheld(id) : undefined;
@@ -88,6 +91,11 @@ export class RunSource {
     await registrations.deregister(id, endingNote(node, ending));
   }
 
+  /** The id of the instance of this wrapper, if it has one. */
+  idOf(wrapper: string): string | undefined {
+    return this.#serviceOf(aliveCheckId(wrapper));
+  }
+
   #serviceOf(aliveId: string): string | undefined {
     return this.#options.table.checks(aliveId).at(-1)?.service?.definition.id;
   }
@@ -95,16 +103,16 @@ export class RunSource {
   /** A wrapper that has gone silent has no claim to its id. */
   #isTaken(id: string): boolean {
     const service = this.#options.table.get(id);
-    const alive = service?.checks.find(({ definition }) => aliveCheckPattern.test(definition.id));
+    const alive = service?.checks.find(({ definition }) => isAliveCheck(definition));
     return service !== undefined && alive?.state.status !== 'critical';
   }
 
   /** At another port, the new process cannot be mistaken for the other, so only a failing check holds it back. */
   #staysWithOther({ id, port }: ServiceDefinition, { check }: RunReport): boolean {
     const other = this.#options.table.get(id);
-    if (!other?.checks.some(({ definition }) => aliveCheckPattern.test(definition.id))) return false;
+    if (!other?.checks.some(({ definition }) => isAliveCheck(definition))) return false;
     const isServing =
-      other.maintenance?.reason !== drainReason && other.checks.every(({ state }) => state.status !== 'critical');
+      other.maintenance?.reason !== stoppingReason && other.checks.every(({ state }) => state.status !== 'critical');
     return isServing && (other.definition.port === port || check?.status === 'critical');
   }
 
@@ -123,6 +131,10 @@ function aliveCheckId(wrapper: string): string {
   throw new Refusal(400, 'the name of a wrapper has up to 64 small letters and digits');
 }
 
+function wrappedCheckId(aliveId: string, { kind }: NonNullable<RunReport['check']>): string {
+  return `${aliveId}:${kind ?? 'check'}`;
+}
+
 /** `registrationOf` validates the service and the TTL. */
 function readReport(body: unknown): RunReport {
   const { output, success } = v.safeParse(runReportSchema, body);
@@ -135,8 +147,9 @@ function registrationOf(
   { aliveId, node }: { readonly aliveId: string; readonly node: string },
 ): Registered<ServiceDefinition> {
   const checks = [
+    ...[service.checks ?? []].flat(),
     { id: aliveId, name: 'rollcall run', ttl, deregister_critical_after: formatDuration(deregisterAfterMinMs) },
-    ...(check === undefined ? [] : [{ id: `${aliveId}:check`, name: check.name, ttl }]),
+    ...(check === undefined ? [] : [{ id: wrappedCheckId(aliveId, check), name: check.name, ttl }]),
   ];
   const fields = { ...service, ...(httpPorts && { http_ports: httpPorts }), checks };
   const reader = new FieldReader(requestSource);

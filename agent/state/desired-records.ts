@@ -46,6 +46,8 @@ export interface InstanceState {
   readonly checks: readonly CheckReport[];
   readonly tagChecks?: readonly (CheckReport & { readonly tag: string })[];
   readonly node: string;
+  /** Its process is about to stop, whatever its checks say. */
+  readonly isDraining?: boolean;
   /** The keeper then cannot repeat its checks. */
   readonly isGuarded?: boolean;
   readonly ofNode?: Locality | undefined;
@@ -61,7 +63,7 @@ export function instanceRecord(state: InstanceState): KeyedRecord {
   const { definition, address, checks, isGuarded, node, ofNode = {}, since, tagChecks = [] } = state;
   const names = serviceNames(definition.service);
   const { id, port, protocol, tags, meta, weight, priority } = definition;
-  const status = worstStatus(checks.map((check) => check.status));
+  const status = state.isDraining ? 'draining' : worstStatus(checks.map((check) => check.status));
   const slot = instanceSlot({ node, id, address, port });
   const instance: Instance = {
     ...names,

@@ -3,7 +3,9 @@
 
 import type { CheckStatus } from '../../registry/records/instances/instance.ts';
 import type { Locality } from '../../registry/records/instances/locality.ts';
+import { isMaintenance } from '../../registry/records/instances/verdict.ts';
 import { copiedAddressCheckId } from '../../registry/records/instances/verdict-advice.ts';
+import { stoppingReason, unwrapped } from '../../registry/records/instances/wrapped-checks.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import type { RunningCheck } from '../checks/running-check.ts';
 import { checkTiming } from '../definitions/check-timing.ts';
@@ -132,7 +134,10 @@ export class Service implements LocalService {
       definition: this.definition,
       address: this.address,
       hostAddress: this.#surroundings.hostAddress(),
-      checks: this.#reports(),
+      checks: this.#reports()
+        .filter((report) => !isStopping(report))
+        .map(unwrapped),
+      isDraining: this.#reports().some(isStopping),
       tagChecks: this.checks.flatMap((check) => {
         const { tag } = check.definition;
         return tag === undefined ? [] : { ...reportOf(check), tag };
@@ -157,6 +162,10 @@ export class Service implements LocalService {
       ...this.#surroundings.nodeReports(),
     ];
   }
+}
+
+function isStopping({ id, summary }: CheckReport): boolean {
+  return summary === stoppingReason && isMaintenance({ id });
 }
 
 export function isHealthCheck({ definition }: RunningCheck): boolean {

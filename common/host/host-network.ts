@@ -82,6 +82,11 @@ export function interfaceAddresses(): InterfaceAddresses {
   return found;
 }
 
+/** The addresses of each active interface, with the lengths of their prefixes: `10.0.0.5/24`. */
+export function interfaceNetworks(): string[][] {
+  return Object.values(attempt(networkInterfaces) ?? {}).map((list = []) => list.flatMap(({ cidr }) => cidr ?? []));
+}
+
 function addressesOn(isWanted: (name: string) => boolean): string[] {
   // This process may lack the permission, or have too many open files.
   const all = Object.entries(attempt(networkInterfaces) ?? {});

@@ -3,6 +3,7 @@
 
 import { shellWord } from '../../../common/shell-word.ts';
 import type { Instance, InstanceCheck } from './instance.ts';
+import { isAliveCheck } from './wrapped-checks.ts';
 
 /** The type of the check that repeats what Kubernetes says, as in consul-k8s. */
 export const readinessCheckType = 'kubernetes-readiness';
@@ -53,6 +54,8 @@ export function checkAdvice({ type, output, id, ofNode }: InstanceCheck): string
   if (type === 'ttl' && id.endsWith(':healthcheck')) {
     return "the container's HEALTHCHECK has not succeeded yet, or fails: look at the log of the container";
   }
+  if (isAliveCheck({ id }))
+    return 'its "rollcall run" or SDK has stopped reporting to the agent: it was killed, or its log says why the agent refuses it';
   if (type === 'ttl') return `the service reports check ${id} by itself, too late or as failing: look at its log`;
   // The text after the code of an HTTP response is about other services.
   const [text] = (type === 'http' ? /^[1-5]\d\d\b/.exec(output) : null) ?? [output];

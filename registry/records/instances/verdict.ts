@@ -10,6 +10,7 @@ import { formatDuration } from '../../../common/runtime/units.ts';
 import { agentCheck } from './consul-details.ts';
 import { type Hold, type Instance, type InstanceCheck, isServing } from './instance.ts';
 import { checkAdvice, maintenanceAdvice } from './verdict-advice.ts';
+import { isAliveCheck } from './wrapped-checks.ts';
 
 /** In the order in which an instance passes them. */
 export const linkNames = ['registered', 'lease', 'checks', 'maintenance', 'held', 'answered'] as const;
@@ -141,7 +142,7 @@ function checksFinding({ id: instanceId, status, checks, since, hold }: Instance
   }
   const isUnexplained = (status === 'critical' || status === 'warning') && !checks.some(isMaintenance);
   if (!isUnexplained) {
-    const counted = checks.filter((check) => !isMaintenance(check)).length;
+    const counted = checks.filter((check) => !isMaintenance(check) && !isAliveCheck(check)).length;
     const evidence = counted === 0 ? 'has no checks' : counted === 1 ? 'its check passes' : `${counted} checks pass`;
     // Nobody carries them out while its agent is silent.
     const isOld = hold !== undefined && counted > 0;
