@@ -91,7 +91,7 @@ export class Agent implements AgentControl {
     this.table = table;
     this.publisher = publisher;
     this.claim = options.claim;
-    this.guarded = intentions && new GuardedServices(intentions, table, hostAddress, this.claim);
+    this.guarded = intentions && new GuardedServices(intentions, table, hostAddress, clock, this.claim);
     this.files = new FileSource({ ...options, table, onProblems: (all) => problems.set('files', all) });
     this.registrations = new ApiSource({ ...options, table, defaults: { node } });
     this.runs = new RunSource({
@@ -129,6 +129,7 @@ export class Agent implements AgentControl {
   stopChecks(): void {
     this.publisher.close();
     this.#critical.close();
+    this.guarded?.callers.close();
     this.table.stop();
   }
 

@@ -10,6 +10,7 @@ import type { HostIntentions } from '../network/intentions/host-intentions.ts';
 import type { Offer } from '../network/intentions/port-claims.ts';
 import type { NameClaim } from '../registry/publish/name-claim.ts';
 import { labelOfService } from '../registry/records/names/dns-label.ts';
+import { DeclaredCallers } from './declared-callers.ts';
 import type { ServiceDefinition } from './definitions/service-definition.ts';
 import { Refusal } from './refusal.ts';
 import type { LocalService } from './state/local-service.ts';
@@ -21,6 +22,7 @@ const aheadMsMax = 1_500;
 const aheadPollMs = 20;
 
 export class GuardedServices {
+  readonly callers: DeclaredCallers;
   readonly #intentions: HostIntentions;
   readonly #table: ServiceTable;
   readonly #hostAddress: HostAddress;
@@ -28,7 +30,14 @@ export class GuardedServices {
   readonly #ahead = new Set<Offer>();
   #containers: readonly GuardedContainer[] | undefined;
 
-  constructor(intentions: HostIntentions, table: ServiceTable, hostAddress: HostAddress, claim?: NameClaim) {
+  constructor(
+    intentions: HostIntentions,
+    table: ServiceTable,
+    hostAddress: HostAddress,
+    clock: Clock,
+    claim?: NameClaim,
+  ) {
+    this.callers = new DeclaredCallers(intentions, clock);
     this.#intentions = intentions;
     this.#table = table;
     this.#hostAddress = hostAddress;
@@ -44,6 +53,7 @@ export class GuardedServices {
     this.#intentions.attach(() => ({
       advertised: this.#hostAddress.current,
       containers: this.#containers,
+      programs: this.callers.facts,
       offers,
       lacksName: this.#claim?.isLacking === true,
     }));

@@ -90,7 +90,8 @@ export function addManagementRoutes(
     hosts: () => registry.hostAddresses(parts.lookUpHost),
     registry,
   };
-  const streams = [...monitors, addDirectRoutes(router, { ...names, clock, limitList, polls })];
+  const callers = { access, guard: agent.guarded?.callers, hostAddress: () => agent.self().address };
+  const streams = [...monitors, addDirectRoutes(router, { ...names, ...callers, clock, limitList, polls })];
   if (upstream !== undefined) return streams;
   return [...streams, addEventRoutes(router, { ...environment, bodies, polls, recipient, service, startRevision })];
 }

@@ -22,13 +22,15 @@ interface AccessParts {
   readonly listeners: readonly HttpListener[];
   readonly log: Logger;
   readonly metrics: MetricsRegistry;
-  readonly protection: DemandedProtection | undefined;
+  readonly protection?: DemandedProtection | undefined;
   readonly registry: RegistryReader;
   readonly tokens: TokenSource;
+  readonly trustsNetwork?: boolean;
 }
 
-export function openAccess({ acls, listeners, log, metrics, protection, registry, tokens }: AccessParts): ApiAccess {
-  const isOpenPort = listeners.some(({ address }) => isOpenToNetwork(address));
+export function openAccess(parts: AccessParts): ApiAccess {
+  const { acls, listeners, log, metrics, protection, registry, tokens, trustsNetwork } = parts;
+  const isOpenPort = !trustsNetwork && listeners.some(({ address }) => isOpenToNetwork(address));
   if (tokens.current === undefined && isOpenPort) {
     log.warn(
       'the HTTP API refuses requests from other hosts until the agent has a token: ' +

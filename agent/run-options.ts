@@ -36,6 +36,10 @@ export const options = defineOptions({
   ),
   tag: list('TAG', 'tag of the instance; may be repeated'),
   meta: list('NAME=VALUE', 'free-form information; may be repeated'),
+  uses: list(
+    '[NAME=]SERVICE',
+    'a service that the command calls; it gets NAME_URL, NAME_HOST and NAME_PORT, which lead to healthy instances; may be repeated',
+  ),
   'env-from': list('PREFIX', "pass Consul's keys below this folder to the command as variables; may be repeated"),
   weight: {
     kind: 'integer',

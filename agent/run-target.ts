@@ -31,6 +31,7 @@ import { AgentRefusal, type LocalAgent, localAgent } from './exec/local-agent.ts
 import type { Publication, PublicationParts } from './exec/publication.ts';
 import type { Identity } from './identity.ts';
 import type { options } from './run-options.ts';
+import type { UsesRequest } from './run-uses.ts';
 import type { AgentFacts } from './sources/run-messages.ts';
 
 const clusterProbeMs = 500;
@@ -58,6 +59,8 @@ export interface RunTarget {
   /** The address is still being looked for, and may be known in a moment. */
   readonly seeksAddress: boolean;
   readonly usesAgent: boolean;
+  /** Where `--uses` finds its services. An agent that answers is preferred, because it outlasts the cluster. */
+  readonly source: UsesRequest['source'];
   /** Has the guard of this host close the port to refused callers before anything listens. Never rejects. */
   announce?(definition: ServiceDefinition, isWanted: () => boolean): Promise<void>;
   /** Consul's keys below a prefix, which is in latin1. */
@@ -89,7 +92,8 @@ export async function openTarget(parts: TargetParts, surroundings: RunSurroundin
   });
   if (way.kind === 'agent') return agentTarget(parts, agent(), way.facts);
   if (surroundings.settingsProblem !== undefined) environment.log.warn(surroundings.settingsProblem);
-  return clusterTarget(parts);
+  const target = clusterTarget(parts);
+  return way.facts !== undefined ? { ...target, source: { agent: agent() } } : target;
 }
 
 function clusterTarget({ environment, identity: { address, node }, values }: TargetParts): RunTarget {
@@ -106,6 +110,7 @@ function clusterTarget({ environment, identity: { address, node }, values }: Tar
     hostAddress,
     seeksAddress: true,
     usesAgent: false,
+    source: { client },
     readKeys: async (prefix) => (await readTree(client, dataKey(prefix))).rows.map(entryOf),
     publish: (parts) =>
       new LeasePublication({ ...environment, ...parts, client, node, leaseTtlMs, dropExpired, hasUser }),
@@ -150,6 +155,7 @@ function agentTarget(
     },
     seeksAddress: false,
     usesAgent: true,
+    source: { agent },
     readKeys: agent.readKeys,
     async announce({ id, port, service }, isWanted) {
       if (port === 0 || (first === undefined && !hasGuardPlan())) return;

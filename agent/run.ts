@@ -4,14 +4,15 @@
 // clients are not sent to a process that is about to stop (gliderlabs/registrator#685). If this
 // process is killed, the registration expires, and the wrapped process continues unregistered.
 
-import { constants } from 'node:os';
 import { addressDecided } from '../common/client/host-address.ts';
 import type { OptionValues } from '../common/config/option.ts';
 import { systemAddresses } from '../common/host/system-lookup.ts';
-import { Job, JobStartError } from '../common/job/job.ts';
+import { exitCodeOf, Job, JobStartError, startFailure } from '../common/job/job.ts';
 import { hasFromTerminal, onProcessSignals } from '../common/job/job-signals.ts';
+import { ownerOf } from '../common/linux/processes.ts';
 import { anyPortRange } from '../common/linux/sockets.ts';
 import type { Timer } from '../common/runtime/clock.ts';
+import { close } from '../common/runtime/close.ts';
 import { randomMark } from '../common/runtime/random.ts';
 import { type RoleEnvironment, StartError, UsageError } from '../common/runtime/role.ts';
 import { realProbes } from './checks/create-probe.ts';
@@ -19,11 +20,13 @@ import { probeLookup } from './checks/probe-lookup.ts';
 import { type ListeningSocket, listeningSockets } from './exec/listening-sockets.ts';
 import { type RunFlags, runDefinition, unportedId } from './exec/run-definition.ts';
 import { findServiceName } from './exec/service-name.ts';
+import { readUsedNames } from './exec/used-names.ts';
 import { waitForDaemon } from './exec/wait-for-daemon.ts';
 import { WrappedService } from './exec/wrapped-service.ts';
 import { resolveIdentity } from './identity.ts';
 import { options } from './run-options.ts';
 import { openTarget, type RunSurroundings, type RunTarget } from './run-target.ts';
+import { type UsedPorts, type UsesRequest, variablesOfUses } from './run-uses.ts';
 import { readKeyVariables, tooLargeText } from './run-variables.ts';
 
 /**
@@ -42,6 +45,8 @@ export interface RunRequest {
   /** The arguments after `--`. */
   readonly command: readonly string[];
   readonly environment: RoleEnvironment;
+  /** Called only with `--uses`. Rejects with a StartError. */
+  readonly openUses: (request: UsesRequest) => Promise<UsedPorts>;
 }
 
 /**
@@ -69,14 +74,24 @@ export async function run(request: RunRequest): Promise<number> {
     return runDefinition({ ...flags, id: flags.id || unportedId(flags, known), port: flags.port ?? 1 }, known).id;
   };
   idOn(identity.node);
+  const uses = readUsedNames(values.uses);
   const target = await openTarget({ values, identity, environment }, surroundings);
   const { hostAddress, node } = target;
   const reachFlags = target.usesAgent ? undefined : isHostCluster ? '' : endpointFlags(values.endpoints);
   const defaults = { node, mark: idMark };
   const id = idOn(node);
-  const ofKeys = await readKeyVariables(values.envFrom, target, environment).catch((error: unknown) =>
-    target.close().then(() => Promise.reject(error)),
-  );
+  await using closers = new AsyncDisposableStack();
+  closers.adopt(target, close);
+  const ofKeys = await readKeyVariables(values.envFrom, target, environment);
+  let job: Job | undefined;
+  let ofUses = {};
+  if (uses.length > 0) {
+    const isOwnUser = (user: number): boolean =>
+      [0, process.getuid?.()].includes(user) || job?.processes().some((pid) => ownerOf(pid) === user) === true;
+    const wanted = { names: uses.map(({ name }) => name), source: target.source, caller: flags.service };
+    const ports = await request.openUses({ ...wanted, node, zone: values.zone, isOwnUser, environment });
+    ofUses = variablesOfUses(uses, closers.adopt(ports, close), ofKeys);
+  }
   const signals: SignalRelay = { pending: [], deliver: undefined };
   const forgetSignals = onProcessSignals((signal) => {
     if (signals.deliver === undefined) signals.pending.push(signal);
@@ -87,23 +102,21 @@ export async function run(request: RunRequest): Promise<number> {
     if (flags.port !== undefined && target.announce !== undefined) {
       const stop = (): NodeJS.Signals | undefined => signals.pending.find(isEnding);
       await target.announce(runDefinition({ ...flags, id, port: flags.port }, defaults), () => stop() === undefined);
-      if (stop() !== undefined) return 128 + constants.signals[stop()!];
+      if (stop() !== undefined) return exitCodeOf({ code: null, signal: stop()! });
     }
-    const env = { ...process.env, ...ofKeys, ...childEnvironment({ ...flags, id }, hostAddress.current) };
-    const job = await Job.start({ command, env, mark }, clock);
+    const env = { ...process.env, ...ofKeys, ...ofUses, ...childEnvironment({ ...flags, id }, hostAddress.current) };
+    job = await Job.start({ command, env, mark }, clock);
     log.debug('started', { command: command.join(' '), pid: job.pid });
     return await serve({ job, target, flags: { ...flags, id }, reachFlags, defaults, environment }, signals);
   } catch (error) {
     if (!(error instanceof JobStartError)) throw error;
     if (error.code === 'E2BIG' && values.envFrom.length > 0)
       throw new StartError(`--env-from ${values.envFrom.join(', ')}: ${tooLargeText}`, { cause: error });
-    const reason = { ENOENT: 'not found', EACCES: 'not executable' }[error.code] ?? error.message;
-    log.error(`cannot start ${JSON.stringify(command[0])}: ${reason}`);
-    // As in POSIX shells.
-    return error.code === 'ENOENT' ? 127 : 126;
+    const { exitCode, text } = startFailure(command[0]!, error);
+    log.error(text);
+    return exitCode;
   } finally {
     forgetSignals();
-    await target.close();
   }
 }
 
@@ -164,7 +177,7 @@ async function serve(supervised: Supervised, signals: SignalRelay): Promise<numb
   let isOver = false;
   let kill: Timer | undefined;
   const exited = job.exited.then(async ({ code, signal }) => {
-    if (code !== 0) return code ?? 128 + constants.signals[signal!];
+    if (code !== 0) return exitCodeOf({ code, signal });
     await waitForDaemon({
       clock,
       isRunning: () => job.processes().length > 0,

@@ -55,11 +55,11 @@ export interface AgentApi {
 
 export function serveApi(parts: ApiParts): AgentApi {
   const { acls, agent, client, clock, command, datacenter, dns, limitList, listeners, log, metrics } = parts;
-  const { random, registry, tasks, tokens, upstream, values } = parts;
+  const { random, registry, tasks, upstream, values } = parts;
   const { node } = parts.identity;
   const environment = { clock, random, log, tasks, limitList };
   limitList?.add(agent.polls.limit);
-  const access = openAccess({ acls, listeners, log, metrics, protection: parts.protection, registry, tokens });
+  const access = openAccess(parts);
   const reviews = reviewReaders(access, { acls, clock, polls: agent.polls });
   const bodies = new BodyReader(clock, requestBytesMax);
   const unread = new UnreadSockets(clock);

@@ -3,6 +3,7 @@
 // commands, or on a secured host its agent. The host's settings never keep the command from running.
 
 import type { HostSecurity, WayEvidence } from '../agent/exec/choose-way.ts';
+import type { RunRequest } from '../agent/run.ts';
 import { type ClusterValues, hostSettingsPath, withHostSettings } from '../cli/settings/host-settings.ts';
 import type { Origin } from '../common/config/assignment.ts';
 import { commonOptions } from '../common/config/common-options.ts';
@@ -20,6 +21,7 @@ import { hasGuardPlan } from '../network/intentions/guard/guard-files.ts';
 import { runHelp } from './help.ts';
 import type { RunContext } from './process-shell.ts';
 import { loggerFor } from './run-role.ts';
+import { allocateYoung } from './young-objects.ts';
 
 /** The units make this empty file, so it tells of a host whose token was deleted after its use. */
 const joinedMark = '/etc/rollcall/joined';
@@ -51,7 +53,12 @@ export async function runWrapped(
     consulTokenFile: secretPath(shell.env.CONSUL_HTTP_TOKEN_FILE ?? ''),
     settingsProblem: problem && `${hostSettingsPath} is not used: ${problem}; name the cluster with --endpoints`,
   };
-  return run({ values, isHostCluster, surroundings, command: loaded.positionals, environment: { clock, random, log } });
+  const openUses: RunRequest['openUses'] = async (request) => {
+    const { openUsedPorts } = await import('../host/used-ports.ts');
+    return openUsedPorts(request).finally(allocateYoung);
+  };
+  const environment = { clock, random, log };
+  return run({ values, isHostCluster, surroundings, command: loaded.positionals, environment, openUses });
 }
 
 /** A flag counts before a variable, which may be meant for other commands. */

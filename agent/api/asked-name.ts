@@ -6,6 +6,7 @@ import { toRead, toReadAny } from '../../access/acl/rights.ts';
 import { limitsOf, registeredNames, seenWith } from '../../access/acl/sight.ts';
 import { directList, type ListSources, resolveDirect } from '../../registry/direct/direct-list.ts';
 import { type DirectQuery, queryOfName } from '../../registry/direct/direct-name.ts';
+import { nameCharsMax } from '../../registry/records/instances/instance.ts';
 import { misreadText } from '../../registry/records/names/service-name.ts';
 import type { DirectKind } from '../../registry/records/reports/usage-record.ts';
 import type { HostAddresses } from '../../registry/resolve/host-addresses.ts';
@@ -15,6 +16,7 @@ import type { RegistryReader } from '../registry-reader.ts';
 import { tokenIn } from '../requests/api-access.ts';
 import { callerOf } from '../requests/caller.ts';
 import { datacenterIn } from '../requests/other-datacenters.ts';
+import { first } from '../requests/read-query.ts';
 import type { Delivery } from './polling-clients.ts';
 
 export interface NameSources {
@@ -28,6 +30,8 @@ export class AskedName {
   readonly context: Context;
   readonly name: string;
   readonly query: DirectQuery;
+  /** The service that the client says it is. */
+  readonly caller: string | undefined;
   readonly #registry: RegistryReader;
   readonly #sources: ListSources;
 
@@ -36,6 +40,9 @@ export class AskedName {
     if (typeof query === 'string') throw new Refusal(400, query);
     if (datacenter && (query.datacenter ?? datacenter) !== datacenter)
       throw new Refusal(400, `${name} is not in ${datacenter}`);
+    this.caller = first(context.query.caller) || undefined;
+    if (!/^[\w./-]*$/.test(this.caller ?? '') || (this.caller ?? '').length > nameCharsMax)
+      throw new Refusal(400, 'caller: expected the name of a service');
     this.context = context;
     this.name = name;
     this.query = { datacenter, ...query };
@@ -88,12 +95,15 @@ export class AskedName {
     return { name: this.name, service: this.query.service, targets };
   }
 
-  count(direct: DirectKind, resolution: Known | Unavailable): void {
+  /** `run` is a proxy with a route. A program may have given its name as `?caller`. */
+  count(way: DirectKind | 'run', resolution: Known | Unavailable): void {
     const [{ usage }, { query }, { req }] = [this.#registry, this, this.context];
     // The default token of the host is that of all its clients.
-    const caller = tokenIn(req.headers) === undefined ? undefined : knownCallerOf(callerOf(this.context).holder);
+    const ofToken = tokenIn(req.headers) === undefined ? undefined : knownCallerOf(callerOf(this.context).holder);
+    const named = this.caller === undefined ? undefined : ({ service: this.caller, evidence: 'route' } as const);
+    const how = way === 'run' ? ({ how: 'proxy' } as const) : ({ how: 'api', direct: way } as const);
     usage
-      ?.mark(usage.demands({ how: 'api', direct, query, resolution, tag: query.tag, caller }))
+      ?.mark(usage.demands({ ...how, query, resolution, tag: query.tag, caller: ofToken ?? named }))
       .set(req.socket.remoteAddress);
   }
 }

@@ -1,20 +1,22 @@
-// The direct clients that ask the agent's API again and again: Traefik, and `service resolve --watch`. They have no
-// connection that lasts, so a client that stays away counts as silent, and later as gone.
+// The direct clients that ask the agent's API again and again: Traefik, `service resolve --watch`, `run --uses`
+// and the SDK. They have no connection that lasts, so a client that stays away counts as silent, and later as gone.
 
 import { hash } from 'node:crypto';
 import type { Context } from 'koa';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { FairShare } from '../../common/runtime/limits/fair-share.ts';
 import { shortText } from '../../common/runtime/limits/holder-names.ts';
-import type { ClientFacts, DirectClient } from '../../registry/direct/direct-client.ts';
+import type { ClientFacts, DirectClient, LoadReports } from '../../registry/direct/direct-client.ts';
 import type { DirectClients } from '../../registry/direct/direct-clients.ts';
 import type { Target } from '../../registry/direct/direct-list.ts';
 import { type Holding, listOf } from '../../registry/direct/holding.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
 import { Refusal } from '../refusal.ts';
 import { first } from '../requests/read-query.ts';
 import { clientOf } from '../requests/request-holder.ts';
+import type { ProgramCaller } from './program-callers.ts';
 
-const clientsMax = 500;
+const clientsMax = 2_000;
 /** A silent client may be paused, or poll rarely. */
 const silentMsMax = 900_000;
 
@@ -23,6 +25,8 @@ export interface Delivery {
   readonly name: string;
   readonly service: string;
   readonly targets: readonly Target[];
+  /** Those that it may use or still have calls at, if they are not just the targets. */
+  readonly instances?: readonly Instance[];
 }
 
 /** `label` tells programs apart that ask for one `subject` from one address. */
@@ -38,6 +42,8 @@ export class PollingClient {
   askedMs: number | undefined;
   /** That of the last list that it was sent, if it has one. */
   hash: string | undefined;
+  /** Present once it has said as which caller it acts. */
+  caller: Promise<ProgramCaller> | undefined;
   readonly #options: PollingOptions;
   readonly #client: DirectClient;
   readonly #names = new Map<string, Delivery & { readonly holding: Holding }>();
@@ -63,7 +69,11 @@ export class PollingClient {
     this.#names.clear();
     for (const delivery of deliveries) {
       const holding = before.get(delivery.name)?.holding ?? directClients.hold(this.#client, delivery.service, true);
-      directClients.offer(holding, delivery.service, listOf(delivery.targets.map(({ instance }) => instance)));
+      directClients.offer(
+        holding,
+        delivery.service,
+        listOf(delivery.instances ?? delivery.targets.map(({ instance }) => instance)),
+      );
       this.#names.set(delivery.name, { ...delivery, holding });
     }
     for (const [name, { holding }] of before) if (!this.#names.has(name)) holding.release(clock.monotonicMs());
@@ -72,6 +82,13 @@ export class PollingClient {
   /** It uses what it was last sent. */
   accept(): void {
     for (const { holding } of this.#names.values()) holding.accept(this.#options.clock.monotonicMs());
+  }
+
+  /** It has said what it has open since it has accepted its list. */
+  report(calls: Pick<LoadReports, 'idle' | 'isPartial' | 'open'>): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    this.#client.reports.clear();
+    this.#client.reports.add({ ...calls, sinceMs: nowMs, lastMs: nowMs });
   }
 
   /** It counts as silent unless it asks again within this time. */
@@ -97,12 +114,13 @@ export class PollingClient {
     this.close();
     this.#options.directClients.remove(this.#client);
     this.#onEnd();
+    void this.caller?.then(({ end }) => end());
   }
 }
 
 /** Undefined unless the request is that of a direct client. A person who looks with curl must not delay drains. */
 export function labelOf(context: Context): string | undefined {
-  const [, route] = /^\/v1\/rollcall\/(traefik|resolve)\b/i.exec(context.path) ?? [];
+  const [, route] = /^\/v1\/rollcall\/(traefik|resolve|copy)\b/i.exec(context.path) ?? [];
   // Traefik has the name of Go's library.
   const isTraefik = route === 'traefik' && /^(?:Go-http-client|Traefik)/i.test(context.get('user-agent'));
   return route && (first(context.query.client) || (isTraefik ? 'Traefik' : undefined));

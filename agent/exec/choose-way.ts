@@ -21,7 +21,11 @@ export interface WayEvidence {
   readonly isClusterOpen: () => Promise<boolean>;
 }
 
-export type Way = { readonly kind: 'direct' } | { readonly kind: 'agent'; readonly facts: AgentFacts | undefined };
+export interface Way {
+  readonly kind: 'agent' | 'direct';
+  /** Undefined unless an agent has answered. */
+  readonly facts?: AgentFacts | undefined;
+}
 
 export async function chooseWay({ askAgent, host, isClusterOpen, named, node }: WayEvidence): Promise<Way> {
   if (named === 'cluster') return { kind: 'direct' };
@@ -33,5 +37,5 @@ export async function chooseWay({ askAgent, host, isClusterOpen, named, node }: 
     host === 'secured' ||
     (facts?.usesCredentials === true && isOwnNode) ||
     (host === 'unsure' && !(await isClusterOpen()));
-  return usesAgent ? { kind: 'agent', facts } : { kind: 'direct' };
+  return { kind: usesAgent ? 'agent' : 'direct', facts };
 }

@@ -14,6 +14,8 @@ const timeoutMs = 2_000;
 const answerBytesMax = 64 * 1024;
 /** The variables of a process have about 2 MiB together. */
 const keysBytesMax = 4 * 1024 * 1024;
+/** Enough for 100,000 instances. */
+const copyBytesMax = 64 * 1024 * 1024;
 const reasonCharsMax = 300;
 
 /** The agent has answered, and will answer the same until somebody acts. */
@@ -26,6 +28,8 @@ export interface LocalAgent {
   announce(report: RunReport): Promise<void>;
   report(wrapper: string, report: RunReport): Promise<RunAnswer>;
   end(wrapper: string, ending: Ending): Promise<void>;
+  /** The body of an answer about services, for which the agent may take its time. */
+  get(target: string, timeoutMs: number, signal?: AbortSignal): Promise<string>;
   /** Consul's keys below a prefix. It refuses a list of which ACLs have hidden a part. */
   readKeys(prefix: string): Promise<readonly ShownEntry[]>;
 }
@@ -41,7 +45,7 @@ export interface AgentPlace {
 export function localAgent({ address, tls, token }: AgentPlace): LocalAgent {
   const { authority, path: socketPath, url } = address;
   const stranger = (): Error => new AgentRefusal(`${url} is not an agent of Rollcall`);
-  const ask = async ({ body, isOfKeys, method, path }: Question): Promise<string> => {
+  const ask = async ({ body, isOfKeys, method, path, ...limits }: Question): Promise<string> => {
     const { headers, status, text } = await fetchText({
       url: new URL(`${tls === undefined ? 'http' : 'https'}://${authority}${path}`),
       place: socketPath === undefined ? undefined : { path: socketPath },
@@ -51,6 +55,7 @@ export function localAgent({ address, tls, token }: AgentPlace): LocalAgent {
       body,
       tls,
       timeoutMs,
+      ...limits,
     });
     if (isOfKeys && headers[filteredHeader.toLowerCase()] === 'true')
       throw new AgentRefusal('the token may not read all its keys');
@@ -58,8 +63,11 @@ export function localAgent({ address, tls, token }: AgentPlace): LocalAgent {
     if (status === 404 || status === 405) throw stranger();
     const reason = printableLine(text.trim().slice(0, reasonCharsMax));
     if (status >= 500 || status === 408) throw new Error(`HTTP ${status}: ${reason}`);
+    const right = limits.bytesMax === undefined ? 'write' : 'read the service';
     const advice =
-      status === 403 && !isOfKeys ? '; give a token that may write with --agent-token-file or CONSUL_HTTP_TOKEN' : '';
+      status === 403 && !isOfKeys
+        ? `; give a token that may ${right} with --agent-token-file or CONSUL_HTTP_TOKEN`
+        : '';
     throw new AgentRefusal(`the agent at ${url} refuses it: ${reason}${advice}`);
   };
   const askFacts = async (question: Question): Promise<AgentFacts & { readonly standing?: unknown }> => {
@@ -78,6 +86,7 @@ export function localAgent({ address, tls, token }: AgentPlace): LocalAgent {
     },
     end: async (wrapper, { hasFailed }) =>
       void (await ask({ method: 'DELETE', path: `${runPath}/${wrapper}${hasFailed ? '?failed' : ''}` })),
+    get: (path, timeoutMs, signal) => ask({ method: 'GET', path, timeoutMs, signal, bytesMax: copyBytesMax }),
     readKeys: async (prefix) =>
       apiEntries(await ask({ method: 'GET', path: entryTarget(prefix, { recurse: '' }), isOfKeys: true })),
   };
@@ -88,4 +97,7 @@ interface Question {
   readonly path: string;
   readonly body?: string;
   readonly isOfKeys?: boolean;
+  readonly timeoutMs?: number;
+  readonly signal?: AbortSignal | undefined;
+  readonly bytesMax?: number;
 }

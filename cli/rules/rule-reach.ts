@@ -19,6 +19,7 @@ const reach: Readonly<Record<DirectKind, { readonly name: string; obeys(rule: Ap
       (name === 'balance' && value !== 'least'),
   },
   traefik: { name: 'Traefik', obeys: ({ name }) => name === 'split' || name === 'protocol' },
+  sdk: { name: 'the SDK', obeys: ({ name }) => name === 'split' },
   watch: { name: 'service resolve --watch', obeys: ({ name }) => name === 'split' },
 };
 

@@ -186,7 +186,12 @@ class ListSource {
         resolution.tier.whole.size === 0 &&
         !(await readClientName(this.#session, `${name.tag}.${name.service}`, {})).tag;
       if (isMisread) throw new Error(misreadText(`${name.tag}.${name.service}`, name));
-      return resolvedListOf(service, directList({ hosts, resolver }, resolution), resolver.home.datacenter);
+      return resolvedListOf(
+        service,
+        directList({ hosts, resolver }, resolution),
+        resolver.home.datacenter,
+        resolution.tier.whole.size > 0,
+      );
     });
   }
 }

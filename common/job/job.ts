@@ -3,6 +3,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
+import { constants } from 'node:os';
 import { delimiter, join } from 'node:path';
 import type { Mark } from '../linux/marked-processes.ts';
 import type { Clock } from '../runtime/clock.ts';
@@ -35,6 +36,20 @@ export class JobStartError extends Error {
     super(message);
     this.code = code;
   }
+}
+
+/** As in POSIX shells. */
+export function exitCodeOf({ code, signal }: JobExit): number {
+  return code ?? 128 + constants.signals[signal!];
+}
+
+/** What to say about a program that has not started, and the exit code of POSIX shells for that. */
+export function startFailure(
+  program: string,
+  { code, message }: Pick<JobStartError, 'code' | 'message'>,
+): { readonly exitCode: number; readonly text: string } {
+  const reason = { ENOENT: 'not found', EACCES: 'not executable' }[code] ?? message;
+  return { exitCode: code === 'ENOENT' ? 127 : 126, text: `cannot start ${JSON.stringify(program)}: ${reason}` };
 }
 
 export class Job {

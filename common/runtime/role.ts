@@ -26,6 +26,8 @@ export interface RoleEnvironment extends TaskEnvironment {
   readonly command?: string;
   /** The lines of `log`, and of the other roles of this process. */
   readonly logFeed?: LogFeed;
+  /** For `rollcall dev --listen`: other machines may use the agent's API without a token. */
+  readonly trustsNetwork?: boolean;
   /** Stops this process as SIGINT does. */
   readonly leave?: () => void;
 }

@@ -27,7 +27,7 @@ export interface CallerRow {
   readonly hostServices: Listed<string>;
   /** Only on evidence. */
   readonly caller?: { readonly service: string; readonly evidence: 'token' | 'route' | 'container' } | undefined;
-  readonly how: 'dns' | 'api' | 'proxy' | 'xds' | 'traefik' | 'watch';
+  readonly how: 'dns' | 'api' | 'proxy' | 'xds' | 'traefik' | 'watch' | 'sdk';
   /** The empty tag stands for all instances. */
   readonly tags: Listed<string>;
   /** The datacenter that it asks for. */

@@ -120,6 +120,30 @@ export class Gate {
     return refuse(allowed.service, allowed.intention.mode === 'enforce');
   }
 
+  /** Why a program that acts as this caller may not use the service. Another caller of its user does not count. */
+  refusalOfCaller(caller: string, sender: Sender, name: string): string | undefined {
+    const [service, state] = [labelOfService(name), this.#state];
+    const intention = state?.intentions.get(service);
+    if (state === undefined || intention === undefined) return undefined;
+    const { addresses, callers, published } = state.machine;
+    const own = { callers: callers.filter((it) => it.isWhole || it.name === caller) };
+    if (isAmong({ ...programsOf(own, intention, [...addresses, ...published]), intention }, sender)) return undefined;
+    const [kind, setting] =
+      typeof sender === 'number' ? (['user', 'USER'] as const) : (['container', 'ADDRESS'] as const);
+    const refusal = this.#refuse({ service, kind, who: String(sender), wasRefused: intention.mode === 'enforce' });
+    const advice = intention.callers.includes(caller)
+      ? `its host needs a guard, and --callers ${caller}=${setting} unless the program runs as root`
+      : `"rollcall intention allow ${caller} ${service}" admits it`;
+    return refusal && `the intention of ${service} refuses ${caller}; ${advice}`;
+  }
+
+  /** Whether an intention allows this caller, and the plan does not have its program yet. */
+  lacksCaller(caller: string, sender: Sender): boolean {
+    const { intentions = new Map<string, StoredIntention>(), machine } = this.#state ?? {};
+    const { containers = [], users = [] } = machine?.callers.find(({ name }) => name === caller) ?? {};
+    return ![...users, ...containers].includes(sender) && intentions.values().some((it) => it.callers.includes(caller));
+  }
+
   /** Why the client may not get an instance of another datacenter in place of ours. No guard of ours checks that. */
   refusalOfStandIn(sender: Sender | undefined, name: string): string | undefined {
     const [service, state] = [labelOfService(name), this.#state];

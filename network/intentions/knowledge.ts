@@ -2,7 +2,7 @@
 // machine. Whatever cannot be read now keeps its last value, also from the last process.
 
 import { canonicalAddress, memberTest } from '../../common/host/network.ts';
-import type { CallerObstacle } from '../../registry/records/intentions/guard-records.ts';
+import type { CallerObstacle, DeclaredCaller } from '../../registry/records/intentions/guard-records.ts';
 import type { Intention, StoredIntention } from '../../registry/records/intentions/intention.ts';
 import { entriesOf, weakeningText } from '../../registry/records/intentions/intention-change.ts';
 import type { IntentionTable } from '../../registry/records/intentions/intention-table.ts';
@@ -40,6 +40,8 @@ export interface SavedKnowledge {
   readonly claims: readonly Claim[];
   readonly containers: readonly GuardedContainer[];
   readonly departed: readonly DepartedCaller[];
+  /** See `LocalFacts`. */
+  readonly programs?: readonly DeclaredCaller[];
   readonly listeners: readonly Listener[];
   readonly survey: SurveyFacts;
   /** See `MachineFacts`. The knowledge of 0.5.0 lacks it. */
@@ -68,6 +70,8 @@ export interface LocalFacts {
   readonly offers: () => readonly Offer[];
   /** Undefined until the engine has listed them. */
   readonly containers: readonly GuardedContainer[] | undefined;
+  /** The callers that programs have declared. Until they are complete, those of the last process count too. */
+  readonly programs?: { readonly callers: readonly DeclaredCaller[]; readonly isComplete: boolean };
 }
 
 export interface KnowledgeOptions extends SurveyOptions, Pick<MachineFacts, 'node' | 'stamped' | 'trusted'> {
@@ -182,7 +186,12 @@ export class Knowledge {
         ? { name, isWhole: false, users: [], containers: [] }
         : [],
     );
-    const declared = declaredCallers([...this.#survey.callers, ...idle], containers);
+    const { callers: given = [], isComplete = true } = local.programs ?? {};
+    // A name that no intention allows would only make this host ask for rights.
+    const programs = declaredCallers([...given, ...(isComplete ? [] : (this.saved.programs ?? []))], []).filter(
+      ({ name }) => [...this.#intentions.values()].some(({ callers }) => callers.includes(name)),
+    );
+    const declared = declaredCallers([...this.#survey.callers, ...idle, ...programs], containers);
     const offered = hasGuard ? [...local.offers(), ...containers.flatMap(({ offers }) => offers)] : [];
     const all = underPlainNames(offered, containers, (service) => this.#intentions.has(service));
     const wanted = [...all, ...(hasGuard ? this.saved.claims : [])].filter((it) => this.#intentions.has(it.service));
@@ -227,7 +236,7 @@ export class Knowledge {
       tolerated: this.saved.tolerated ?? [],
       via: callsViaOf(callsVia, { ...survey, byName }),
     };
-    this.saved = { ...this.saved, claims, containers, departed, survey };
+    this.saved = { ...this.saved, claims, containers, departed, programs, survey };
     const isRead = hasGuard && this.#follow(machine, circumstances);
     // The places that were just read may show that an address floats.
     if (isRead && this.#claimsOf(all, innerAddresses).length > claims.length)

@@ -4,9 +4,10 @@
 import type { Socket } from 'node:net';
 import { lostTest } from '../../common/client/endpoints/open-sockets.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
+import type { Logger } from '../../common/log.ts';
 import type { MetricsRegistry } from '../../common/metrics/metrics.ts';
-import { lossMsMax } from '../../common/port/listener/kernel-tcp.ts';
-import type { Http2Acceptor, HttpAcceptor, Sides } from '../../common/port/serve/client-port.ts';
+import { keepAlive, lossMsMax } from '../../common/port/listener/kernel-tcp.ts';
+import { type Http2Acceptor, type HttpAcceptor, type Sides, Sniffer } from '../../common/port/serve/client-port.ts';
 import { RequestQueue, startsPerTurnMin } from '../../common/port/serve/request-queue.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
@@ -15,7 +16,8 @@ import { createGrpcServer } from '../../common/wire/grpc/server.ts';
 import { isGrpc } from '../../common/wire/grpc/server-connection.ts';
 import type { RequestHead } from '../../common/wire/http2/header-rules.ts';
 import type { SavedWork } from '../attempts/history.ts';
-import { limitsFor } from '../attempts/limits.ts';
+import { keepAliveMs, limitsFor } from '../attempts/limits.ts';
+import { httpPortLimits } from '../attempts/socket-shares.ts';
 import type { ProxyValues } from '../options.ts';
 import { SocketWriter } from '../sockets/socket-writer.ts';
 import { hasUnjoined } from '../tunnel/joined-sockets.ts';
@@ -51,15 +53,18 @@ export class HttpSides implements Sides {
   readonly http: Http1Side;
   readonly http2: Http2Acceptor;
   /** The clients that are more than their socket says. Set before a side gets the socket. */
-  readonly peers = new WeakMap<Socket, Peer>();
+  readonly #peers = new WeakMap<Socket, Peer>();
   readonly #context: HttpContext;
   readonly #addressCheck: Timer;
+  readonly #log: Logger;
+  #sniffer: Sniffer | undefined;
   #http2Closed: Promise<void> | undefined;
 
   constructor(
     { accessLog, balancer, connecting, gate, joined, metrics, shares, turns, values }: HttpSidesParts,
-    { clock, random }: RoleEnvironment,
+    { clock, log, random }: RoleEnvironment,
   ) {
+    this.#log = log;
     const rules = { domains: values.domain, allowedHosts: values.httpAllowHost };
     loadLlhttp();
     const idleMs = values.httpIdleTimeout;
@@ -70,7 +75,7 @@ export class HttpSides implements Sides {
       idleTimeoutMs: idleMs,
       proxyProtocol: values.httpProxyProtocol,
     };
-    const peerOf = (socket: Socket): Peer => this.peers.get(socket) ?? { socket, address: socket.remoteAddress };
+    const peerOf = (socket: Socket): Peer => this.#peers.get(socket) ?? { socket, address: socket.remoteAddress };
     this.#context = {
       balancer,
       clock,
@@ -106,6 +111,28 @@ export class HttpSides implements Sides {
     this.#addressCheck = clock.every(addressCheckMs, () => this.#dropLost());
   }
 
+  /** Serves a client whose address has chosen its service. `option` is the setting that has opened that address. */
+  admit(peer: Peer, option: string): void {
+    const [{ clock }, { http, http2 }] = [this.#context, this];
+    keepAlive(peer.socket);
+    this.#peers.set(peer.socket, peer);
+    this.#sniffer ??= new Sniffer({
+      clock,
+      log: this.#log,
+      http,
+      http2,
+      option,
+      firstBytesMs: keepAliveMs,
+      ...httpPortLimits,
+    });
+    this.#sniffer.admit(peer.socket.resume());
+  }
+
+  /** Whether any of those clients is connected. */
+  get hasAdmitted(): boolean {
+    return (this.#sniffer?.connections ?? 0) > 0;
+  }
+
   /** The kernel keeps the connections from an address that this machine has lost, and a request would hang in one. */
   #dropLost(): void {
     const pools = [this.#context.pool, this.#context.http2Pool].filter((pool) => !pool.isEmpty);
@@ -138,7 +165,7 @@ export class HttpSides implements Sides {
     { exchange, work }: { readonly exchange: SavedExchange; readonly work: SavedWork },
   ): void {
     const { socket } = client;
-    this.peers.set(socket, { socket, address: work.address, sender: work.sender });
+    this.#peers.set(socket, { socket, address: work.address, sender: work.sender });
     const request = this.http.accept(socket, client).resumeRequest(exchange);
     const url = { authority: parseAuthority(exchange.host)!, path: exchange.path };
     new Exchange(this.#context, { request, url, target: work.target }).resume(exchange, work, fd);
@@ -146,6 +173,7 @@ export class HttpSides implements Sides {
 
   async close(graceMs: number): Promise<void> {
     await Promise.all([this.http.close(graceMs), this.closeHttp2(graceMs)]);
+    this.#sniffer?.close();
     this.#addressCheck.cancel();
     this.#context.pool.close();
     this.#context.http2Pool.close();

@@ -22,6 +22,8 @@ export interface RouteContext extends TunnelContext {
   readonly limitList?: LimitList | undefined;
   /** Without them, a client for which there is no instance is accepted and reset. */
   readonly vacancies?: Vacancies | undefined;
+  /** Decides about each client first. It calls `serve` for one that it leaves to the route. */
+  readonly divert?: (client: Socket, serve: () => void) => void;
 }
 
 export class TcpRoute {
@@ -43,12 +45,17 @@ export class TcpRoute {
   refused = 0;
 
   private constructor(route: Route, context: RouteContext) {
-    const { clock, log } = context;
+    const { clock, divert, log } = context;
     this.#route = route;
     this.#limits = limitsOf(route);
     this.#context = context;
     this.#fullLog = new ThrottledLog(log, clock, { burst: 1, perSecond: 0.1 });
-    this.#listener = new RouteListener(route.listen, { clock, log, serve: (client) => this.#serve(client) });
+    const serve = (client: Socket): void => {
+      client.on('error', () => {});
+      if (divert === undefined) this.#serve(client);
+      else divert(client, () => this.#serve(client));
+    };
+    this.#listener = new RouteListener(route.listen, { clock, log, serve });
   }
 
   /** Rejects with Node's error if it cannot listen. */
@@ -108,7 +115,6 @@ export class TcpRoute {
   }
 
   #serve(client: Socket): void {
-    client.on('error', () => {});
     const { route } = this;
     // The addresses of a closed socket are unknown.
     const { remoteAddress: address, remotePort: port = 0 } = client;

@@ -8,8 +8,7 @@ import type { LogFields } from '../../common/log.ts';
 import { bind, unbind } from '../../common/port/listener/bind.ts';
 import { createBurstServer } from '../../common/port/listener/burst-server.ts';
 import { farewell } from '../../common/port/listener/farewell.ts';
-import { dialedPlace, keepAlive, saveSyns, stampedUser } from '../../common/port/listener/kernel-tcp.ts';
-import { Sniffer } from '../../common/port/serve/client-port.ts';
+import { dialedPlace, saveSyns, stampedUser } from '../../common/port/listener/kernel-tcp.ts';
 import { codeOf } from '../../common/runtime/error-text.ts';
 import { type RoleEnvironment, StartError } from '../../common/runtime/role.ts';
 import { Task } from '../../common/runtime/tasks/task.ts';
@@ -19,8 +18,7 @@ import type { Sender } from '../../network/intentions/plan.ts';
 import { testGreeting } from '../../network/virtual/machine-setup.ts';
 import type { VirtualAddresses } from '../../network/virtual/virtual-addresses.ts';
 import { nameText } from '../../network/virtual/virtual-name.ts';
-import { keepAliveMs, limitsFor } from '../attempts/limits.ts';
-import { httpPortLimits } from '../attempts/socket-shares.ts';
+import { limitsFor } from '../attempts/limits.ts';
 import type { Plan } from '../attempts/work.ts';
 import type { Destination } from '../balance/balancer.ts';
 import { causeOf } from '../balance/destination.ts';
@@ -53,7 +51,7 @@ export class VirtualPort {
   /** Those that are not served as HTTP. */
   readonly #clients = new TransientSet<Socket>();
   #listener: { readonly server: Server; readonly place: HostPort; readonly closed: ClosedAddresses } | undefined;
-  #sniffer: Sniffer | undefined;
+  #sides: HttpSides | undefined;
 
   private constructor(parts: VirtualPortParts, environment: RoleEnvironment) {
     this.#parts = parts;
@@ -86,7 +84,7 @@ export class VirtualPort {
   async dismiss(options = { farewell: false }): Promise<void> {
     await this.#listening.stop();
     this.#unbind();
-    if (options.farewell && this.#sniffer?.connections) await farewell(this.#parts.context.clock);
+    if (options.farewell && this.#sides?.hasAdmitted) await farewell(this.#parts.context.clock);
   }
 
   /** Gives TCP connections `graceMs` to end. The owner of the HTTP sides closes the others. */
@@ -94,7 +92,6 @@ export class VirtualPort {
     await this.dismiss();
     setVirtualRange(undefined);
     await untilQuiet(this.#parts.context.clock, graceMs, () => this.#clients.size > 0);
-    this.#sniffer?.close();
     for (const client of this.#clients) cutSocket(client);
   }
 
@@ -165,21 +162,10 @@ export class VirtualPort {
     const destination = target();
     const onRefusals: Plan['onRefusals'] = (refusers) => this.#listener?.closed.refused(dialed, refusers);
     if (context.balancer.isHttp(destination)) {
-      keepAlive(client);
-      const { http, http2, peers } = sides();
-      const { clock, log } = context;
       forget();
-      peers.set(client, { socket: client, address: from.host, destination: named, target, sender, onRefusals });
-      this.#sniffer ??= new Sniffer({
-        clock,
-        log,
-        http,
-        http2,
-        option: '--virtual-range',
-        firstBytesMs: keepAliveMs,
-        ...httpPortLimits,
-      });
-      this.#sniffer.admit(client.resume());
+      this.#sides ??= sides();
+      const peer = { socket: client, address: from.host, destination: named, target, sender, onRefusals };
+      this.#sides.admit(peer, '--virtual-range');
       return;
     }
     new Tunnel(context, {

@@ -28,6 +28,8 @@ export interface LoadReports {
   lastMs: number;
   /** The open calls by `reportedKey`. An absent instance has none, unless `isPartial` is set. */
   open: Map<string, number>;
+  /** The same for connections on which no call is open. */
+  idle?: ReadonlyMap<string, number>;
   /** Calls may have begun that its reports will mention only when they end. */
   isPartial: boolean;
 }
@@ -38,6 +40,8 @@ export interface Doubt {
   readonly state: DirectState;
   /** Only with the state `calling`. */
   readonly calls?: number;
+  /** Only with that state too: the connections that a drain mentions, and does not wait for. */
+  readonly connections?: number;
 }
 
 export class DirectClient {
@@ -83,7 +87,8 @@ export class DirectClient {
     if (acceptedMs === undefined) return { instance, state: this.isSilent ? 'unreported' : 'unconfirmed' };
     const reports = [...this.reports];
     const calls = reports.reduce((sum, { open }) => sum + (open.get(key) ?? 0), 0);
-    if (calls > 0) return { instance, state: 'calling', calls };
+    const connections = reports.reduce((sum, { idle }) => sum + (idle?.get(key) ?? 0), 0);
+    if (calls + connections > 0) return { instance, state: 'calling', calls, ...(connections > 0 && { connections }) };
     if (reports.length === 0 || isUnseen || reports.some(({ isPartial, open }) => isPartial && !open.has(key))) {
       return { instance, state: nowMs < acceptedMs + graceMs ? 'settling' : 'unreported' };
     }

@@ -155,19 +155,24 @@ export class DirectClients {
   /** What the clients may still have at instances that are draining, or no longer registered. */
   openTraffic(): OpenTraffic[] {
     const { clock, resolver } = this.#options;
-    const rows = new Map<string, Omit<Doubt, 'calls'> & { calls: number; names: string[] }>();
+    const rows = new Map<
+      string,
+      Pick<Doubt, 'instance' | 'state'> & { calls: number; connections: number; names: string[] }
+    >();
     const statuses = new Map<Instance, InstanceStatus | 'gone'>();
     const statusOf = (instance: Instance) =>
       statuses.getOrInsertComputed(instance, () => resolver.present(instance)?.status ?? 'gone');
-    const note = (name: string, { calls = 1, instance, state }: Doubt): void => {
+    const note = (name: string, { calls = 1, connections = 0, instance, state }: Doubt): void => {
       if (statusOf(instance) !== 'draining' && statusOf(instance) !== 'gone') return;
       const row = rows.getOrInsertComputed(`${state} ${reportedKey(instance)}`, () => ({
         instance,
         state,
         calls: 0,
+        connections: 0,
         names: [],
       }));
       row.calls += state === 'unreported' ? 0 : calls;
+      row.connections += connections;
       row.names.push(name);
     };
     const nowMs = clock.monotonicMs();
@@ -179,10 +184,13 @@ export class DirectClients {
       const instances = [...services.keys()].flatMap((service) => this.#instancesOf(service));
       for (const instance of instances) note(`${name} (not reconnected)`, { instance, state: 'unconfirmed' });
     }
-    return Array.from(rows.values(), ({ calls, instance: { datacenter, id, service, slot }, names, state }) => {
-      const direct = { id, state, clients: names.length, names: names.slice(0, namesMax) };
-      return { service, slot, datacenter, requests: calls, connections: 0, direct };
-    });
+    return Array.from(
+      rows.values(),
+      ({ calls, connections, instance: { datacenter, id, service, slot }, names, state }) => {
+        const direct = { id, state, clients: names.length, names: names.slice(0, namesMax) };
+        return { service, slot, datacenter, requests: calls, connections, direct };
+      },
+    );
   }
 
   /** The clients outlive this process, so drains must go on waiting. */

@@ -6,6 +6,7 @@ import * as v from 'valibot';
 import { formatHostPort } from '../../common/config/host-port.ts';
 import type * as field from '../../common/records/fields.ts';
 import { shownNodeOf } from '../records/nodes/node.ts';
+import { reportedKey } from '../records/reports/proxy-reports.ts';
 import { weightOfShare } from '../resolve/allotments.ts';
 import type { Target } from './direct-list.ts';
 
@@ -31,13 +32,20 @@ export const resolvedList = v.looseObject({
   /** Those with the priority 0. A program that knows no priorities is right if it uses only these. */
   instances: v.array(resolvedInstance),
   fallbacks: v.array(resolvedInstance),
+  /** False if the name has no instance at all, not even a failing one. */
+  isRegistered: v.optional(v.boolean()),
   /** Equal for equal lists, on every host. */
   hash: v.string(),
 });
 export type ResolvedList = field.Value<typeof resolvedList>;
 
 /** `home`: the name of our datacenter. */
-export function resolvedListOf(service: string, targets: readonly Target[], home: string): ResolvedList {
+export function resolvedListOf(
+  service: string,
+  targets: readonly Target[],
+  home: string,
+  isRegistered = true,
+): ResolvedList {
   const all = targets.map(({ address, instance, priority, share }) => {
     const { datacenter = home, id, meta, port, tags } = instance;
     const place = {
@@ -48,12 +56,22 @@ export function resolvedListOf(service: string, targets: readonly Target[], home
       port,
       hostPort: formatHostPort({ host: address, port }),
     };
-    return { id, ...place, tags, meta, priority, share: Number(share.toPrecision(6)), weight: weightOfShare(share) };
+    return {
+      id,
+      key: reportedKey(instance),
+      ...place,
+      tags,
+      meta,
+      priority,
+      share: Number(share.toPrecision(6)),
+      weight: weightOfShare(share),
+    };
   });
   return {
     service,
     instances: all.filter(({ priority }) => priority === 0),
     fallbacks: all.filter(({ priority }) => priority > 0),
-    hash: hash('sha256', JSON.stringify([service, all])).slice(0, 16),
+    isRegistered,
+    hash: hash('sha256', JSON.stringify([service, all, isRegistered])).slice(0, 16),
   };
 }

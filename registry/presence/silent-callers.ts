@@ -46,8 +46,10 @@ export async function silentCallers(store: RecordStore, question: SilentQuestion
     forgottenNodeRecords.revisions(store),
     keeperRecord.getRaw(store),
   ]);
+  // A `rollcall run` that was killed has no clients left, and that is far more likely than one that is cut off.
   const mayBeUnlisted = ({ node, role }: Reporter): boolean =>
-    isAlone({ node, role }) || keeper === undefined || registered.has(node) || earlier?.has(node) === true;
+    role !== 'run' &&
+    (isAlone({ node, role }) || keeper === undefined || registered.has(node) || earlier?.has(node) === true);
   const silent = new Set<string>();
   const judge = async (reporter: Reporter): Promise<void> => {
     const { node } = reporter;

@@ -22,6 +22,7 @@ const ways: Readonly<Record<CallerRow['how'], string>> = {
   xds: 'xDS',
   traefik: 'Traefik',
   watch: 'watch',
+  sdk: 'SDK',
 };
 
 /** `1 host`, `1,200 hosts` */

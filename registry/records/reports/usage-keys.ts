@@ -4,7 +4,7 @@
 /** One process of a host. */
 export interface Reporter {
   readonly node: string;
-  /** `host`, `agent`, `dns` or `proxy`. */
+  /** `host`, `agent`, `dns`, `proxy` or `run`. */
   readonly role: string;
 }
 

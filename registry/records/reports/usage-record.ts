@@ -19,7 +19,7 @@ const fallbacksMax = 32;
 export const wrongTag = '?';
 
 /** The programs that get instances with their shares, and connect by themselves. `watch` is `service resolve --watch`. */
-export const directKinds = ['xds', 'traefik', 'watch'] as const;
+export const directKinds = ['xds', 'traefik', 'watch', 'sdk'] as const;
 export type DirectKind = (typeof directKinds)[number];
 
 /** What a client has asked for, and when. */

@@ -10,7 +10,7 @@ const of = (values: Record<string, string | Buffer>) =>
   );
 
 test('names keep their case, and values stay as they are', (t) => {
-  const { skipped, variables } = of({
+  const variables = of({
     '': '',
     DB_URL: 'a=$(b)\n',
     'cache/': '',
@@ -25,21 +25,22 @@ test('names keep their case, and values stay as they are', (t) => {
       ['__proto__', 'x'],
     ],
   );
-  t.deepEqual(skipped, []);
 });
 
 test('no spelling of a key sets a variable that loads code or redirects traffic', (t) => {
   const names =
     'PATH LD_PRELOAD LD/PRELOAD LD-AUDIT NODE.OPTIONS PYTHONPATH BASH_ENV https_proxy _JAVA_OPTIONS npm_config_x';
   for (const name of [...names.split(' '), 'PATH=x', 'BASH_FUNC_ls%%', '1st']) {
-    const { skipped, variables } = of({ [name]: 'secret' });
-    t.deepEqual([variables.size, skipped.length], [0, 1], name);
-    t.notRegex(skipped[0]!, /secret/);
+    t.notRegex(t.throws(() => of({ DB_URL: '', [name]: 'secret' }), undefined, name).message, /secret|DB_URL/);
   }
-  t.is(of({ DATA_PATH: '', NODE_ENV: '', GIT_SHA: '', ENVIRONMENT: '' }).variables.size, 4);
+  t.is(of({ DATA_PATH: '', NODE_ENV: '', GIT_SHA: '', ENVIRONMENT: '' }).size, 4);
+  t.is(of({ ENV: 'production', PYTHONUNBUFFERED: '1', LD_SDK_KEY: 'sdk-1' }).size, 3);
+  t.throws(() => of({ ENV: '/tmp/code.sh' }), { message: /may not set ENV/ });
 });
 
-test('a value that no variable can have is left out, and two keys for one variable are an error', (t) => {
-  t.is(of({ a: 'x\0', b: Buffer.of(255), c: 'x'.repeat(128 * 1024) }).skipped.length, 3);
-  t.throws(() => of({ 'a-b': '1', a_b: '2' }), { message: 'shop/a_b and another key would both set a_b' });
+test('a value that no variable can have is an error, and so are two keys for one variable', (t) => {
+  t.throws(() => of({ a: 'x\0', b: Buffer.of(255), c: 'x'.repeat(128 * 1024) }), {
+    message: /^shop\/a: .* not text; shop\/b: .* not text; shop\/c: .* too long/,
+  });
+  t.throws(() => of({ 'a-b': '1', a_b: '2' }), { message: /^shop\/a_b: another key sets a_b too/ });
 });
