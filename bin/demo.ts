@@ -13,7 +13,7 @@ import { text } from 'node:stream/consumers';
 import { fetchText } from '../common/http/send-request.ts';
 import { printableText } from '../common/printable-text.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
-import { probeTcp } from './dev-ports.ts';
+import { probeTcp } from './dev/dev-ports.ts';
 
 const rollcall = join(import.meta.dirname, '..', 'bin', 'rollcall');
 const stepWithinMs = 20_000;

@@ -10,7 +10,7 @@ export interface CommandSummary {
   readonly summary: string;
 }
 
-export const devSummary = 'a server and a host in one process, to try things out';
+export const devSummary = 'a server and a host in one process, for a laptop, Compose or tests';
 export const validateSummary = 'checks definition files, routes and settings, without a cluster';
 export const guardSummary = 'applies intentions in the kernel of this machine; needs root';
 export const runSummary = 'wraps one process: registers it, passes signals on, deregisters it';
@@ -72,5 +72,12 @@ export function runHelp(table: OptionTable): string {
 }
 
 export function devHelp(table: OptionTable): string {
-  return [`rollcall dev - ${devSummary}`, '', 'Usage: rollcall dev [flags]', '', flagsHelp(table), ''].join('\n');
+  return [
+    `rollcall dev - ${devSummary}`,
+    '',
+    'Usage: rollcall dev [flags] [-- COMMAND ARGS…]',
+    '',
+    flagsHelp(table),
+    '',
+  ].join('\n');
 }

@@ -88,6 +88,6 @@ export function roleTable(module: RoleModule): OptionTable {
  */
 export function isForeignVariable(variable: string): boolean {
   const parts =
-    'HOST|AGENT|DNS|PROXY|SYNC|DEV|RUN|ENDPOINTS|CACERT|CERT|KEY|USER|PASSWORD|WATCH|SERVICE|INSTANCE|ADDRESS|DIST|TEST|ZONE|VIRTUAL|DATACENTER';
+    'HOST|AGENT|DNS|PROXY|SYNC|DEV|RUN|JOB|ENDPOINTS|CACERT|CERT|KEY|USER|PASSWORD|WATCH|SERVICE|INSTANCE|ADDRESS|DIST|TEST|ZONE|VIRTUAL|DATACENTER';
   return new RegExp(`^ROLLCALL_(${parts})(_|$)`).test(variable);
 }

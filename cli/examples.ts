@@ -8,8 +8,11 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   dns: ['--endpoints 10.0.0.1:2379 --listen 127.0.0.1:8600'],
   proxy: ['--endpoints 10.0.0.1:2379 --route 5432=db'],
   guard: ['--host-user rollcall', 'status'],
-  dev: ['', '--dns-port 5353'],
-  run: ['--service web --port 8080 --check http:/healthz -- npm start'],
+  dev: ['', '-- npm test', '--shared', '--listen 0.0.0.0'],
+  run: [
+    '--service web --port 8080 --check http:/healthz -- npm start',
+    '--service shop --uses prices --uses DB=primary.db -- node shop.js',
+  ],
   validate: ['/etc/rollcall/services', '--role host --config-file host.yaml'],
   sync: ['kubernetes --cluster-name prod --join-file sync.token'],
   'sync kubernetes': ['--cluster-name prod --join-file sync.token --kubeconfig ~/.kube/config'],

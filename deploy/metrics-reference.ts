@@ -5,7 +5,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startOnPorts } from '../bin/dev-ports.ts';
+import { startOnPorts } from '../bin/dev/dev-ports.ts';
 import { loadRole } from '../bin/roles.ts';
 import { loadOptions } from '../common/config/load-options.ts';
 import { silentLogger } from '../common/log.ts';

@@ -1,19 +1,23 @@
 // `rollcall dev` as a newcomer meets it: it prints four ready lines, and every command that it
 // suggests works.
 
-import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import test from 'ava';
 import { listenHttp } from '../../agent/listen.ts';
-import { devCommands, devGuide } from '../../bin/dev-guide.ts';
-import { settlePorts, startOnPorts } from '../../bin/dev-ports.ts';
+import { settlePorts, startOnPorts } from '../../bin/dev/dev-ports.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import type { Hello } from '../../dashboard/messages.ts';
-import { eventually } from '../harness/eventually.ts';
-import { execute, memoryDirectory, type Running, rollcallBin, spawnRollcall } from '../harness/rollcall.ts';
+import {
+  execute,
+  memoryDirectory,
+  type Running,
+  rollcallBin,
+  spawnProgram,
+  spawnRollcall,
+} from '../harness/rollcall.ts';
 
 const anyPorts = ['--client-port=0', '--peer-port=0', '--http-port=0', '--dns-port=0', '--proxy-port=0'];
 
@@ -26,40 +30,18 @@ test.serial('dev starts all four roles, and what it says to try works', async (t
     ready.map((line) => line.split(':')[1]?.trim()),
     ['server', 'agent', 'dns', 'proxy'],
   );
-  const commands = dev.stdout
-    .split('\n')
-    .filter((line) => /^ {2}(?!#)\S/.test(line) && !line.includes(' run '))
-    .map((line) => line.trim());
-  t.is(commands.length, 7);
-  const byName = commands.pop()!;
+  const commands = dev.stdout.match(/(?<=^ {2})\S.*/gm);
+  t.is(commands.length, 2);
   // The dashboard suggests commands as well.
   const page = await fetch(`${/The dashboard: (\S+)/.exec(dev.stdout)?.[1]}data/stream`);
   const { value } = await page.body!.getReader().read();
   const hello = /^event: hello\ndata: (.*)\n/.exec(Buffer.from(value!).toString())?.[1] ?? '{}';
-  t.is((JSON.parse(hello) as Hello).command, /^ {2}(\S+) --endpoints/m.exec(dev.stdout)?.[1]);
-  for (const command of commands) {
-    const tool = command.split(' ').find((word) => !word.includes('='))!;
-    if ((await execute('sh', ['-c', `command -v ${tool}`])).code !== 0) {
-      t.log(`not tried, ${tool} is not installed: ${command}`);
-      continue;
-    }
-    // A new registration takes a moment to reach the catalog.
-    await eventually(`an answer to ${command}`, async () => {
-      const { code, stdout } = await execute('sh', ['-c', command]);
-      return code === 0 && (stdout.trim() !== '' || command.startsWith('curl'));
-    });
-  }
-  const server = createHttpServer((_request, response) => response.end('hello'));
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  t.teardown(() => server.close());
-  const { port } = server.address() as { port: number };
-  const register = commands[0]!.replace('web/web-1 127.0.0.1:8080', `hello/1 127.0.0.1:${port}`);
-  t.is((await execute('sh', ['-c', register])).code, 0);
-  if ((await execute('curl', ['--version'])).code === 0) {
-    await eventually(`the answer to ${byName}`, async () => {
-      return (await execute('sh', ['-c', byName])).stdout === 'hello';
-    });
-  }
+  t.is((JSON.parse(hello) as Hello).command, /^(\S+) run/.exec(commands[0])?.[1]);
+  const service = spawnProgram(t, ['sh', '-c', `exec ${commands[0].replace(/ &$/, '')}`], { ROLLCALL_RUN_DRAIN: '0s' });
+  t.teardown(() => service.end('SIGTERM'));
+  if ((await execute('curl', ['--version'])).code === 0)
+    t.like(await execute('sh', ['-c', commands[1]]), { code: 0, stdout: 'hello\n' });
+  await service.end('SIGTERM');
   dev.kill('SIGINT');
   t.is((await dev.ended).code, 0, dev.stderr);
   // On a busy machine, a role may have waited for the server.
@@ -133,15 +115,4 @@ test.serial('a free port that is taken before its role listens is replaced, but 
   t.is(listener.address.port, tried[1]!);
   await t.throwsAsync(start(Number.POSITIVE_INFINITY), { instanceOf: StartError, message: /in use/ });
   t.is(tried.length, 5);
-});
-
-test.serial('the guide names endpoints only when the client port is not the usual one', (t) => {
-  const ports = { client: 2379, peer: 2380, http: 8500, dns: 8600, proxy: 23790, services: 8080 };
-  const guide = { command: 'bin/rollcall', ports, domain: 'rollcall.internal' };
-  t.is(devCommands(guide)[2]?.text, 'bin/rollcall service list');
-  t.true(
-    devGuide({ ...guide, ports: { ...ports, client: 1 } }).includes(
-      'bin/rollcall --endpoints 127.0.0.1:1 service list',
-    ),
-  );
 });

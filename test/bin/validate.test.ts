@@ -1,12 +1,15 @@
 import { spawnSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { cleanEnvironment, memoryDirectory, rollcallBin } from '../harness/rollcall.ts';
 
 function validate(t: ExecutionContext, files: Record<string, string | Buffer>, ...args: string[]) {
   const cwd = memoryDirectory(t);
-  for (const [name, content] of Object.entries(files)) writeFileSync(join(cwd, name), content);
+  for (const [name, content] of Object.entries(files)) {
+    mkdirSync(dirname(join(cwd, name)), { recursive: true });
+    writeFileSync(join(cwd, name), content);
+  }
   const options = { cwd, env: cleanEnvironment(), encoding: 'utf8' } as const;
   const { status, stdout } = spawnSync(process.execPath, [rollcallBin, 'validate', ...args], options);
   return { status, lines: stdout.trimEnd().split('\n') };
@@ -23,6 +26,21 @@ test('a directory of Consul is valid, and what has no effect is named', (t) => {
     ],
   });
   t.is(validate(t, files, '--strict', '.').status, 1);
+});
+
+test('each file of a tree is judged by itself', (t) => {
+  const [definition, settings] = ['{service: web, port: 8080}', 'services:\n  web:\n    rules: {idle-timeout: 5s}\n'];
+  const tree = { 'a/web.yaml': definition, 'b/web.yaml': definition, 'b/rules.yaml': settings, 'README.md': '' };
+  t.deepEqual(validate(t, tree, '--strict', '.').lines, ['valid; services: 3, errors: 0, warnings: 0']);
+  for (const broken of [
+    settings.replace('}', ''),
+    settings.replace('idle', 'idel'),
+    definition.replace('port', 'prot'),
+  ]) {
+    const { lines, status } = validate(t, { 'teams/a/deep/web.yaml': broken }, 'teams');
+    t.regex(lines[0], /^teams\/a\/deep\/web.yaml:\d/);
+    t.is(status, 1);
+  }
 });
 
 test('a route that a host could not open is an error before it starts', (t) => {

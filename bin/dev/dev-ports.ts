@@ -4,7 +4,7 @@
 
 import { createSocket } from 'node:dgram';
 import { createServer } from 'node:net';
-import { StartError } from '../common/runtime/role.ts';
+import { StartError } from '../../common/runtime/role.ts';
 
 /** The port of each role. */
 export interface DevPorts {
