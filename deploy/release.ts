@@ -9,7 +9,7 @@ import { productVersion } from '../common/version.ts';
 import { hasHelm, kubernetesManifests } from './kubernetes-manifests.ts';
 
 /** Files that name the current version. npm changes its own, and helm the plain manifests. */
-export const versionedFiles = ['common/version.ts', 'deploy/helm/rollcall/Chart.yaml'];
+export const versionedFiles = ['common/version.ts', 'deploy/helm/rollcall/Chart.yaml', 'sdk/package.json'];
 const changelog = 'CHANGELOG.md';
 const branch = 'main';
 
@@ -77,6 +77,7 @@ function release(version: string, root: string): void {
     run('git', 'commit', '--all', '--message', `release: ${version}`);
   }
   run('npm', 'run', 'package');
+  run('npm', 'pack', './sdk', '--pack-destination=dist/packages');
   run('git', 'tag', '--annotate', `v${version}`, '--message', `Rollcall ${version}`);
   console.log(nextSteps(version));
 }

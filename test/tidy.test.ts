@@ -20,6 +20,7 @@ const folders = [
   'dns',
   'sync',
   'cli',
+  'sdk',
   'bin',
   'deploy',
   'test',
@@ -62,7 +63,7 @@ const all = sources();
  * that lies beside them. Directories that are joined by `|` do not know each other.
  */
 const order: Readonly<Record<string, string>> = {
-  '.': 'common registry access network dashboard server|agent|dns|proxy|sync|cli host bin deploy',
+  '.': 'common registry access network dashboard server|agent|dns|proxy|sync|cli|sdk host bin deploy',
   common:
     'runtime host linux job files config x509 tls metrics http wire snapshot client records port consul|kubernetes',
   'common/wire': 'protobuf api http2 grpc',
@@ -80,7 +81,7 @@ const order: Readonly<Record<string, string>> = {
     'checks definitions store docker state publish kv sources requests webhooks|queries|forward|external|events|monitoring acl api exec',
   deploy: 'package repository',
   dns: 'wire recursion zone respond listen threads',
-  proxy: 'sockets balance attempts tunnel routes reports http|front virtual|handover xds',
+  proxy: 'sockets balance attempts tunnel routes reports http|front virtual|handover|uses xds',
   sync: 'consul|kubernetes',
   cli: 'format terminal settings printers etcd reads sites coredns concurrency completion check virtual resolver join service rules drain|explain|node intentions apply consul acl access restore doctor certificates verbs kv status debug',
   'dashboard/page': 'model browser views',
@@ -290,6 +291,11 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['server/auth/password-thread.ts', 'the thread that hashes passwords'],
   ['server/auth/password-worker.ts', 'the thread that hashes passwords'],
   ['server/peer/peer-port.ts', 'a listening socket'],
+  ['agent/requests/client-place.ts', 'the addresses of this machine'],
+  ['sdk/agent-link.ts', 'requests to the agent; the SDK has none of our clocks'],
+  ['sdk/instance-choice.ts', 'the time, and randomness'],
+  ['sdk/registration.ts', 'timers'],
+  ['sdk/service-feed.ts', 'timers'],
   ['server/peer/web-socket.ts', 'connections to members'],
   ['server/proxy-mode/choose-mode.ts', 'the data directory'],
   ['server/proxy-mode/cluster-file.ts', 'a file'],

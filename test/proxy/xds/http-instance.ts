@@ -62,18 +62,22 @@ export function httpClient(
   locate: () => Target | Promise<Target>,
   hostHeader = 'www.example.com',
 ): TestClient {
-  let hasEnded = false;
-  t.teardown(() => {
-    hasEnded = true;
-  });
-  const post = async (delayMs: number): Promise<string> => {
+  return countingClient(t, async (delayMs) => {
     const { host, port } = await locate();
     const options = { host, port, method: 'POST', path: `/${delayMs}`, headers: { host: hostHeader }, agent: false };
     const [response] = await nextEvent(request(options).end(), 'response', deadlineMs + delayMs);
     const body = await text(response);
     if (response.statusCode !== 200) throw new Error(`${response.statusCode} ${body}`);
     return body;
-  };
+  });
+}
+
+/** `post` resolves with the name of the instance that has answered. */
+export function countingClient(t: Scope, post: (delayMs: number) => Promise<string>): TestClient {
+  let hasEnded = false;
+  t.teardown(() => {
+    hasEnded = true;
+  });
   const run = (count: number, { callers = 1, delayMs = 0, pauseMs = 0 }: RunOptions = {}) => {
     const instances: Record<string, number> = {};
     const failures = new Map<string, number>();

@@ -1,13 +1,14 @@
 // How to start the client of each row in the table of docs/reference/clients.md.
 
 import type { SrvRecord } from 'node:dns';
+import { dispatcher } from '../../../sdk/sdk.ts';
 import { dnsClient } from '../../harness/dns-client.ts';
 import { missingTools } from '../../harness/installed.ts';
-import type { Scope } from '../../harness/rollcall.ts';
+import { type Scope, spawnRollcall } from '../../harness/rollcall.ts';
 import { behindEnvoy, behindHaproxy, behindNginx, behindTraefik } from './balancers.ts';
 import { missingEnvoy } from './envoy.ts';
 import { missingGrpcClient } from './grpc-clients.ts';
-import { httpClient, type TestClient, type TestInstance } from './http-instance.ts';
+import { countingClient, httpClient, type TestClient, type TestInstance } from './http-instance.ts';
 import type { GrpcLanguage } from './programs.ts';
 import type { XdsSite } from './xds-site.ts';
 
@@ -49,7 +50,31 @@ function byWeight(records: readonly SrvRecord[]): SrvRecord {
   })!;
 }
 
+/** Runs a command that only prints its variables, as the service `shop`. Resolves with the ports by their prefixes. */
+export async function portsOfUses(t: Scope, flags: readonly string[], uses: readonly string[]) {
+  const own = ['--service=shop', '--port=0', '--drain=0s', ...uses.map((each) => `--uses=${each}`)];
+  const run = spawnRollcall(t, ['run', ...flags, ...own, '--', 'sh', '-c', 'env; echo started; exec sleep 900']);
+  t.teardown(async () => void (await run.end('SIGTERM')));
+  await run.waitFor('started');
+  return Object.fromEntries(run.stdout.matchAll(/^(\w+)_PORT=(\d+)$/gm).map(([, name, port]) => [name, Number(port)]));
+}
+
 export const tableClients: Readonly<Record<string, TableClient>> = {
+  'a program under `run --uses`': {
+    file: 'own-clients',
+    async start(t, { site }) {
+      const { WEB: port } = await portsOfUses(t, [`--agent=${site.api}`], ['web']);
+      return httpClient(t, () => ({ host: '127.0.0.1', port }));
+    },
+  },
+  'the SDK': {
+    file: 'own-clients',
+    start(t, { site }) {
+      const options = { method: 'POST', dispatcher: dispatcher({ agent: site.api, onProblem: () => {} }) };
+      t.teardown(() => options.dispatcher.destroy());
+      return countingClient(t, async (delayMs) => (await fetch(`http://web/${delayMs}`, options)).text());
+    },
+  },
   'our proxy': {
     file: 'own-clients',
     flags: (port) => [`--proxy-http-listen=127.0.0.1:${port}`],
