@@ -5,6 +5,7 @@ import { acls } from './suites/acls.ts';
 import { agent } from './suites/agent.ts';
 import { breadth } from './suites/breadth.ts';
 import { bridge } from './suites/bridge.ts';
+import { calls } from './suites/calls.ts';
 import { checkPerf } from './suites/check-perf.ts';
 import { clients } from './suites/clients.ts';
 import { cluster } from './suites/cluster.ts';
@@ -55,6 +56,7 @@ export const suites: readonly Suite[] = [
   virtual,
   rules,
   xds,
+  calls,
   dns,
   sites,
   kubernetes,

@@ -7,7 +7,7 @@ const byReason = {
     'GET /v1/catalog/connect, GET /v1/catalog/gateway-services, GET /v1/health/connect, GET /v1/health/ingress',
   ],
   'A job does the same work by another name, or as a part of its own.': [
-    'GET /health, GET /run, PUT /run, DELETE /run, GET /v1/rollcall/registry, GET /ui/data/key/, GET /ui/data/drain',
+    'GET /health, GET /run, PUT /run, DELETE /run, GET /v1/rollcall/registry, GET /v1/rollcall/copy, GET /ui/data/key/, GET /ui/data/drain',
     'POST /ui/data, elect, dashboard revoke',
     'join-token hosts, user delete, user passwd, user revoke-role, role delete, role revoke-permission',
   ],

@@ -181,7 +181,7 @@ function proxyConfig(directory: string, port: number, instances: readonly number
   return nginxConfig(directory, 'route', `server_names_hash_bucket_size 128; ${sites.join('\n')}`);
 }
 
-function nginxConfig(directory: string, name: string, server: string): string {
+export function nginxConfig(directory: string, name: string, server: string): string {
   const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'];
   const temporary = paths.map((path) => `${path}_temp_path ${directory}/${name}-${path};`).join(' ');
   return `daemon off; master_process off; pid ${directory}/${name}.pid; error_log stderr crit;
