@@ -88,7 +88,7 @@ export async function systemTree(
     tree.file(path, execFileSync(process.execPath, [join(root, 'bin/rollcall'), 'completion', shell]));
   }
   for (const page of (await readdir(join(root, 'docs'), { recursive: true })).sort()) {
-    if (/\.(?:md|svg|json|js|txt|py|go|mod|sum|xml|java|yaml)$/.test(page))
+    if (/\.(?:md|svg|json|js|sh|service|yaml)$/.test(page))
       tree.file(`${documentation}/docs/${page}`, await read(`docs/${page}`));
   }
   for (const folder of ['prometheus', 'grafana', 'kubernetes']) {

@@ -12,7 +12,7 @@ import {
   keycloakHome,
   keycloakTools,
 } from '../access/sign-on/provider-downloads.ts';
-import { examples, offlinePackages } from '../docs/example-packages.ts';
+import { examples, offlinePackages } from '../compat/library-packages.ts';
 import { debianRoot, offlineNpm, windowsNode, wineSystem } from '../harness/download-cache.ts';
 import { pathOf } from '../harness/installed.ts';
 import { buildRelease, lastRelease, refusedRelease } from '../harness/releases.ts';
@@ -63,7 +63,9 @@ const downloads: readonly Download[] = [
   row('release 0.6.0', /^(intentions\/calls-via|upgrade\/refused)/, hasHistory, () => buildRelease(refusedRelease)),
   row('Node.js for Windows', /^smoke\/windows$/, hasGuests, windowsNode),
   row('Wine', /^smoke\/windows$/, hasGuests, wineSystem),
-  row('a Debian for one container', /^smoke\/booted-(debian|guard)$/, hasContainers, () => debianRoot('host')),
+  row('a Debian for one container', /^smoke\/booted-(application|debian|guard)$/, hasContainers, () =>
+    debianRoot('host'),
+  ),
   row('a Debian for a fleet', /^smoke\/booted-(drains|fleet|image)$/, hasContainers, () => debianRoot('fleet')),
   row(
     'the package of the last release',
@@ -83,8 +85,11 @@ const downloads: readonly Download[] = [
   xdsRow('the gRPC client in Python', /^proxy\/xds\/(python|libraries|every-client)\b/, 'python'),
   xdsRow('Envoy', /^proxy\/xds\/(envoy|every-client)\b/, 'envoy'),
   ...examples.map((example) =>
-    row(`the packages of the example for ${example.heading}`, /^docs\/examples$/, example.programs.every(pathOf), () =>
-      offlinePackages(example),
+    row(
+      `the packages of the example for ${example.heading}`,
+      /^compat\/consul-libraries$/,
+      example.programs.every(pathOf),
+      () => offlinePackages(example),
     ),
   ),
 ];

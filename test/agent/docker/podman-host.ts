@@ -2,11 +2,19 @@
 // processes and mounts, so it changes nothing on this machine and ends with the test. Its
 // containers have no control groups, because those would be this machine's.
 
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { root } from '../../docs/project-files.ts';
 import { firstProcess } from '../../harness/booted-machine.ts';
 import { eventually } from '../../harness/eventually.ts';
-import { execute, type Running, type Scope, spawnProgram, temporaryDirectory } from '../../harness/rollcall.ts';
+import {
+  execute,
+  type Output,
+  type Running,
+  type Scope,
+  spawnProgram,
+  temporaryDirectory,
+} from '../../harness/rollcall.ts';
 import { isQuick, isRoot, missingTools } from '../../harness/tools.ts';
 
 const commandMs = 60_000;
@@ -90,6 +98,29 @@ export class PodmanHost {
     const [program, ...rest] = this.#inside('sh', '-c', script, 'sh', ...args);
     const { code, stdout } = await execute(program!, rest, { env: this.#env, timeoutMs: commandMs });
     if (code !== 0) throw new Error(`podman ${args.join(' ')}: ${stdout.slice(-reasonCharsMax)}`);
+  }
+
+  /** Runs a command on the host, where Docker's clients reach the engine. */
+  shell(command: string): Promise<Output> {
+    const [program, ...rest] = this.#inside('sh', '-c', command);
+    return execute(program!, rest, {
+      env: { ...this.#env, DOCKER_HOST: `unix://${this.socket}` },
+      timeoutMs: 2 * commandMs,
+    });
+  }
+
+  /** Makes an image `rollcall` with the settings of the real one. Each container mounts this build. Call it before `serve`. */
+  async importRollcall(): Promise<void> {
+    const [conf, node] = [this.#env.CONTAINERS_CONF!, dirname(realpathSync(process.execPath))];
+    const volumes = [...new Set(['/usr', node, root])].map((path) => `${path}:${path}:ro`);
+    writeFileSync(conf, configuration.replace('[engine]', `volumes = ${JSON.stringify(volumes)}\n[engine]`));
+    const settings = ['ENTRYPOINT ["rollcall"]', `ENV PATH=${root}/bin:${node}:/usr/bin`, 'USER 10001', 'WORKDIR /tmp'];
+    const tree = `${dirname(conf)}/root`;
+    const changes = settings.map((each) => `-c '${each}'`).join(' ');
+    const { code, stderr } = await this.shell(
+      `chmod 1777 ${tree}/tmp; tar -C ${tree} -cf - . | podman import ${changes} - docker.io/library/rollcall`,
+    );
+    if (code !== 0) throw new Error(stderr);
   }
 
   /** Starts a container that only sleeps, but whose image exposes port 80. */

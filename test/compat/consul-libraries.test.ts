@@ -1,4 +1,4 @@
-// Runs the applications of docs/examples with the commands of docs/guides/applications.md, and stops one of two
+// Runs the applications in libraries/, which use the usual client of Consul in four languages, and stops one of two
 // instances while clients send slow orders. Orders are POSTs, which the proxy cannot retry to hide a loss.
 
 import { cpSync } from 'node:fs';
@@ -6,19 +6,17 @@ import { createServer, request } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import test, { type ExecutionContext } from 'ava';
+import type { ExecutionContext } from 'ava';
 import { shellWord } from '../../common/shell-word.ts';
+import { root } from '../docs/project-files.ts';
 import { dnsClient } from '../harness/dns-client.ts';
 import { eventually, Hopeless } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { inTime, nextEvent } from '../harness/next-event.ts';
 import { execute, memoryDirectory, spawnProgram, startRollcall, temporaryDirectory } from '../harness/rollcall.ts';
 import { withTools } from '../harness/tools.ts';
-import { runSteps, stepsOf } from './console-session.ts';
-import { type Example, examples, offlinePackages } from './example-packages.ts';
-import { read, root } from './project-files.ts';
+import { type Example, examples, offlinePackages } from './library-packages.ts';
 
-const page = read('docs/guides/applications.md');
 const shopName = 'shop.service.rollcall.internal';
 /** The default of `--dns-ttl`, on which the examples rely. */
 const dnsTtlMs = 5_000;
@@ -29,15 +27,9 @@ const roundsMax = 240;
 /** A build or a JVM is slow beside other tests. */
 const slowMs = 300_000;
 
-function sectionOf(heading: string): string {
-  const section = page.split(/^#+ /m).find((part) => part.startsWith(`${heading}\n`));
-  if (section === undefined) throw new Error(`the guide has no section "${heading}"`);
-  return section;
-}
-
 function copyOfExamples(t: ExecutionContext): string {
   const directory = temporaryDirectory(t);
-  cpSync(join(root, 'docs/examples'), directory, { recursive: true });
+  cpSync(join(root, 'test/compat/libraries'), directory, { recursive: true });
   return directory;
 }
 
@@ -65,20 +57,19 @@ async function startPrices(t: ExecutionContext, agent: string, price: string): P
   }
 }
 
-/** Runs the section's commands but the last, which starts an instance. Returns a function that runs that one. */
+/** Builds the application. Returns a function that starts an instance. */
 async function install(t: ExecutionContext, example: Example, agentPort: number) {
-  const commands = stepsOf(sectionOf(example.heading)).map(({ command }) => command);
-  const enter = `cd ${shellWord(copyOfExamples(t))}; ${commands[0]}`;
-  const script = [enter, ...commands.slice(1, -1)].join('\n');
+  const enter = `cd ${shellWord(join(copyOfExamples(t), example.name))}`;
+  const script = `${enter}; ${example.build}`;
   const built = await execute('bash', ['-ec', script], { env: await offlinePackages(example), timeoutMs: slowMs });
   if (built.code !== 0) throw new Error(`${script}\n${built.stdout}${built.stderr}`);
-  const [, start] = /^PORT=9001 (.*) &$/.exec(commands.at(-1)!)!;
   const env = {
     CONSUL_HTTP_ADDR: `127.0.0.1:${agentPort}`,
     SPRING_CLOUD_CONSUL_HOST: '127.0.0.1',
     SPRING_CLOUD_CONSUL_PORT: `${agentPort}`,
   };
-  return (port: number) => spawnProgram(t, ['bash', '-ec', `${enter}; exec ${start}`], { ...env, PORT: `${port}` });
+  return (port: number) =>
+    spawnProgram(t, ['bash', '-ec', `${enter}; exec ${example.start}`], { ...env, PORT: `${port}` });
 }
 
 /** Uses a new connection. Resolves with the status and the body, or with the error. */
@@ -141,19 +132,6 @@ function startOrders(t: ExecutionContext, ports: { dns: number; services: number
 for (const example of examples) {
   const { heading, programs } = example;
 
-  test(`${heading}: the code in the guide is in the file that the text before it links to`, (t) => {
-    const shown = /\]\(\.\.\/(examples\/[^)]+)\).*?^```(?!console)\w+\n(.*?)^```/gms;
-    const excerpts = [...sectionOf(heading).matchAll(shown)];
-    const unindented = (code: string): string => code.replace(/^[ \t]+/gm, '');
-
-    t.true(excerpts.length > 0);
-    t.is(excerpts.length, sectionOf(heading).match(/^```(?!console)\w+/gm)!.length);
-    for (const [, path, code] of excerpts) {
-      const file = unindented(read(`docs/${path}`));
-      for (const part of unindented(code!).split('…\n')) t.true(file.includes(`\n${part}`), `${path} lacks:\n${part}`);
-    }
-  });
-
   withTools(...programs).serial(`${heading}: the example calls prices, and loses no order when it stops`, async (t) => {
     t.timeout(2 * slowMs);
     const ports = await startDev(t);
@@ -194,30 +172,3 @@ for (const example of examples) {
     t.deepEqual(await addressesInDns(ports.dns), [{ host: '127.0.0.1', port: stayingPort }]);
   });
 }
-
-withTools('npm', 'curl', 'script').serial('the guide to applications prints what it shows', async (t) => {
-  t.timeout(slowMs);
-  const documented = [2379, 2380, 8500, 8600, 23790, 8080, 9000, 9001];
-  const free = await freePorts(documented.length);
-  const port = (number: number): string => String(free[documented.indexOf(number)] ?? number);
-  const [node] = examples;
-  const headings = ['1. Start Rollcall and a service to call', node!.heading, 'Check the result'];
-  const sections = headings.map(sectionOf).join('');
-  const steps = stepsOf(sections.replace(/\b\d{4,5}\b/g, (number) => port(Number(number))));
-  const env = {
-    ...(await offlinePackages(node!)),
-    ROLLCALL_DEV_CLIENT_PORT: port(2379),
-    ROLLCALL_DEV_PEER_PORT: port(2380),
-    ROLLCALL_DEV_HTTP_PORT: port(8500),
-    ROLLCALL_DEV_DNS_PORT: port(8600),
-    ROLLCALL_DEV_PROXY_PORT: port(23790),
-    ROLLCALL_ENDPOINTS: `127.0.0.1:${port(2379)}`,
-    CONSUL_HTTP_ADDR: `127.0.0.1:${port(8500)}`,
-    http_proxy: '',
-  };
-
-  await runSteps(t, [{ command: `cd ${shellWord(copyOfExamples(t))}`, output: '' }, ...steps], { env });
-
-  const others = examples.slice(1).flatMap(({ heading }) => stepsOf(sectionOf(heading)));
-  t.is(steps.length + others.length, stepsOf(page).length, 'every command of the guide runs in this file');
-});

@@ -1,0 +1,11 @@
+#!/bin/sh
+# Starts both services, and orders one item. Run it as: rollcall dev -- sh test.sh
+set -e
+rollcall run --service prices --port 9000 --check http:/ -- node prices.js &
+rollcall run --service shop --port 9001 --check http:/healthz --uses prices -- node shop.js &
+rollcall service wait prices
+rollcall service wait shop
+rollcall run --service test --port 0 --drain 0s --uses shop -- node -e '
+  const answer = await (await fetch(process.env.SHOP_URL)).text();
+  assert.equal(answer, "sold one item for 4.20\n");
+  console.log("passed");'
