@@ -20,7 +20,7 @@ import { first, readQuery } from '../requests/read-query.ts';
 import { holdRequest } from '../requests/request-holder.ts';
 import { AskedName, type NameSources } from './asked-name.ts';
 import { type Delivery, labelOf, PollingClients } from './polling-clients.ts';
-import { type CallerParts, type ProgramCaller, programCaller } from './program-callers.ts';
+import { type CallerParts, ProgramCaller } from './program-callers.ts';
 import { addTraefikRoute } from './traefik-route.ts';
 
 /** A watch runs its command between two requests, for a minute at most. */
@@ -93,10 +93,14 @@ async function answerTo(asked: AskedName, form: Form, parts: Parts, waitKey: str
   const isLeaving = context.query.leave !== undefined;
   if (isLeaving) earlier?.end();
   else earlier?.expectWithin(watchPauseMs);
+  // Before the request may be refused.
+  const isReviewed = !isLeaving && earlier?.caller !== undefined;
+  if (isReviewed) await earlier.caller?.review(context);
   if ((await asked.prepare()) === 0) await asked.refuseIfService();
   const client = asker && !isLeaving ? clients.of(context, asker) : undefined;
-  if (client && asked.caller !== undefined) client.caller ??= programCaller(context, asked.caller, parts);
-  const caller = await client?.caller;
+  if (client && asked.caller !== undefined) client.caller ??= new ProgramCaller(asked.caller, parts);
+  const caller = client?.caller;
+  if (!isReviewed) await caller?.review(context);
   const calls = context.query.open === undefined ? undefined : parseOpenCalls([context.query.open].flat());
   const accept = (): void => {
     client?.accept();

@@ -43,7 +43,7 @@ export class PollingClient {
   /** That of the last list that it was sent, if it has one. */
   hash: string | undefined;
   /** Present once it has said as which caller it acts. */
-  caller: Promise<ProgramCaller> | undefined;
+  caller: ProgramCaller | undefined;
   readonly #options: PollingOptions;
   readonly #client: DirectClient;
   readonly #names = new Map<string, Delivery & { readonly holding: Holding }>();
@@ -99,6 +99,7 @@ export class PollingClient {
     this.#client.isSilent = false;
     this.#expiry = clock.after(ms, () => {
       this.#client.isSilent = true;
+      this.caller?.withdraw();
       this.#expiry = clock.after(silentMsMax, () => this.end());
     });
   }
@@ -114,7 +115,7 @@ export class PollingClient {
     this.close();
     this.#options.directClients.remove(this.#client);
     this.#onEnd();
-    void this.caller?.then(({ end }) => end());
+    this.caller?.withdraw();
   }
 }
 

@@ -22,20 +22,42 @@ export interface CallerParts {
   readonly hostAddress: () => string;
 }
 
-export interface ProgramCaller {
-  /** Why the intention of this service does not admit it. */
-  refusalOf(service: string): string | undefined;
-  end(): void;
-}
+/** Every user of a machine may ask for any name. So a name counts only while the client could have declared it anyway. */
+export class ProgramCaller {
+  readonly #name: string;
+  readonly #parts: CallerParts;
+  /** Undefined if only the guards decide, as about a program on another machine. */
+  #sender: Sender | undefined;
+  #declared: Promise<() => void> | undefined;
+  #isKnown = false;
 
-/** Every user of a machine may ask for any name. So a name counts only if the client could have declared it anyway. */
-export async function programCaller({ req }: Context, name: string, parts: CallerParts): Promise<ProgramCaller> {
-  const { access, guard, hostAddress } = parts;
-  // The guards decide alone about a program on another machine.
-  const isOurs = guard !== undefined && addressElsewhere(req, hostAddress()) === undefined;
-  const sender = isOurs ? (outerAddress(req) ?? (await clientUser(req))) : undefined;
-  if (guard === undefined || sender === undefined) return { refusalOf: () => undefined, end: () => {} };
-  const [caller, isTrusted] = [labelOfService(name), await access.isAdministrator(req, toWrite('service', name))];
-  const end = isTrusted ? await guard.declare(caller, sender) : () => {};
-  return { refusalOf: (service) => guard.refusalOf(caller, sender, service), end };
+  constructor(name: string, parts: CallerParts) {
+    this.#name = name;
+    this.#parts = parts;
+  }
+
+  /** Call this with each request of the program, because its token may have lost a permission. */
+  async review({ req }: Context): Promise<void> {
+    const { access, guard, hostAddress } = this.#parts;
+    if (guard === undefined) return;
+    if (!this.#isKnown && addressElsewhere(req, hostAddress()) === undefined)
+      this.#sender = outerAddress(req) ?? (await clientUser(req));
+    this.#isKnown = true;
+    if (this.#sender === undefined) return;
+    if (!(await access.isAdministrator(req, toWrite('service', this.#name)))) return this.withdraw();
+    this.#declared ??= guard.declare(labelOfService(this.#name), this.#sender);
+    await this.#declared;
+  }
+
+  /** Why the intention of this service does not admit it. */
+  refusalOf(service: string): string | undefined {
+    if (this.#sender === undefined) return undefined;
+    return this.#parts.guard?.refusalOf(labelOfService(this.#name), this.#sender, service);
+  }
+
+  /** The program has ended, or has stopped asking. */
+  withdraw(): void {
+    void this.#declared?.then((end) => end());
+    this.#declared = undefined;
+  }
 }

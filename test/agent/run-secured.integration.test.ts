@@ -100,7 +100,7 @@ test('an agent with a user registers the process, which is drained before it sto
   });
   t.regex(wrapper.stderr, /check critical -> passing/);
   wrapper.kill('SIGTERM');
-  await becomes(t, 'web', 'critical');
+  await becomes(t, 'web', 'draining');
   t.is(wrapper.child.exitCode, null, 'the process goes on');
   t.like(await wrapper.end('SIGTERM'), { code: 143 });
   await becomes(t, 'web', '');
