@@ -1,6 +1,6 @@
 // The last section of the guide for applications on a booted Debian, with the package and a secured cluster.
 
-import { copyFileSync, readdirSync } from 'node:fs';
+import { copyFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { sectionsOf } from '../docs/applications-guide.ts';
 import { stepsOf } from '../docs/console-session.ts';
@@ -20,10 +20,12 @@ test('the shop runs under systemd, and its unit keeps the drain', async (t) => {
   const [out, world] = [temporaryDirectory(t), await GuardedWorld.create(t)];
   await buildPackages(out, '--only=deb');
   await world.machine.shell('ip link add data up type bridge; ip address add 10.0.9.1/24 dev data');
-  const { root, run } = await bootMachine(t, (pid) =>
-    world.machine.shell(`ip link add v${pid} up master data type veth peer name eth0 netns ${pid}
-      nsenter --net --target=${pid} sh -ec 'ip address add 10.0.9.2/24 dev eth0; ip link set eth0 up; ip route add default via 10.0.9.1'`),
-  );
+  let inNetwork = '';
+  const { root, run } = await bootMachine(t, (pid) => {
+    inNetwork = `nsenter --net --target=${pid}`;
+    return world.machine.shell(`ip link add v${pid} up master data type veth peer name eth0 netns ${pid}
+      ${inNetwork} sh -ec 'ip address add 10.0.9.2/24 dev eth0; ip link set eth0 up; ip route add default via 10.0.9.1'`);
+  });
   t.teardown(async () => t.passed || t.log((await run('journalctl -n 60 -u shop -u rollcall-host')).stdout));
   const succeed = async (command) => t.like(await run(command), { code: 0 }, command);
   copyFileSync(
@@ -33,7 +35,8 @@ test('the shop runs under systemd, and its unit keeps the drain', async (t) => {
     ),
     join(root, 'srv/rollcall.deb'),
   );
-  await succeed(`apt-get install -y /srv/rollcall.deb && ln -s ${packagedNode} /usr/local/bin/node`);
+  writeFileSync(join(root, 'usr/local/bin/node'), `#!/bin/sh\nexec ${packagedNode} "$@"\n`, { mode: 0o755 });
+  await succeed('apt-get install -y /srv/rollcall.deb');
   await succeed(`echo ROLLCALL_JOIN=${(await world.run('join-token create')).trim()} >> /etc/rollcall/rollcall.env`);
   await succeed('systemctl enable --now rollcall-host');
   const other = await world.join('other', { hasGuard: false });
@@ -51,9 +54,10 @@ test('the shop runs under systemd, and its unit keeps the drain', async (t) => {
   t.teardown(() => served.end('SIGTERM'));
 
   for (const { command, output } of stepsOf(sectionsOf('4.', 'Check'))) {
-    const inCopy = `cd /usr/share/doc/rollcall/docs/examples/shop; ${command}`;
-    if (output === '') await succeed(inCopy);
-    else await eventually(output, async () => (await run(inCopy)).stdout.trim() === output);
+    // The machine has no curl of its own.
+    if (output !== '')
+      await eventually(output, async () => (await world.machine.shell(`${inNetwork} ${command}`)).trim() === output);
+    else await succeed(`cd /usr/share/doc/rollcall/docs/examples/shop; ${command}`);
   }
 
   await world.run('service wait shop');
