@@ -186,8 +186,9 @@ function agentTarget(
 
 function openAgentLink(values: RunValues, { consulAddress, consulTokenFile }: RunSurroundings): LocalAgent {
   const address = values.agent === '' ? ownAgentAt(consulAddress) : named(values.agent);
-  // That variable may be meant for the command, and must not change how `run` registers without --env-from.
-  const file = values.agentTokenFile || (values.envFrom.length > 0 && values.agentToken === '' ? consulTokenFile : '');
+  // That variable may be meant for the command, and counts only if `run` reads for the command.
+  const isReader = values.envFrom.length + values.uses.length > 0;
+  const file = values.agentTokenFile || (isReader && values.agentToken === '' ? consulTokenFile : '');
   const token = file ? readToken(file) : values.agentToken;
   if (/[^ -~]/.test(token)) throw new UsageError("the agent's token may only have printable ASCII characters");
   return localAgent({ address, token, tls: address.scheme === 'https' ? readClientTls(values) : undefined });

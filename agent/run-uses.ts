@@ -3,7 +3,7 @@
 
 import type { ClusterClient } from '../common/client/cluster-client.ts';
 import type { HostPort } from '../common/config/host-port.ts';
-import { type RoleEnvironment, StartError } from '../common/runtime/role.ts';
+import type { RoleEnvironment } from '../common/runtime/role.ts';
 import type { ServiceName } from '../registry/records/names/service-name.ts';
 import type { LocalAgent } from './exec/local-agent.ts';
 import { type UsedName, usedVariables, withoutHttpProxy } from './exec/used-names.ts';
@@ -26,15 +26,12 @@ export interface UsedPorts {
   close(): Promise<void>;
 }
 
-/** Throws a StartError if a key of `--env-from` sets one of them too. */
+/** `env` is what the command would get without them. */
 export function variablesOfUses(
   uses: readonly UsedName[],
   { addresses }: UsedPorts,
-  ofKeys: Readonly<Record<string, string>>,
+  env: Readonly<NodeJS.Dict<string>>,
 ): Record<string, string> {
-  const variables = Object.assign({}, ...uses.map(({ prefix }, at) => usedVariables(prefix, addresses[at]!)));
-  const twice = Object.keys(variables).find((name) => Object.hasOwn(ofKeys, name));
-  if (twice !== undefined)
-    throw new StartError(`--uses and a key of --env-from both set ${twice}; give the service as NAME=SERVICE`);
-  return { ...variables, ...withoutHttpProxy({ ...process.env, ...ofKeys }, addresses[0]!.host) };
+  const variables = uses.map(({ prefix }, at) => usedVariables(prefix, addresses[at]!));
+  return Object.assign(withoutHttpProxy(env, addresses[0]!.host), ...variables);
 }

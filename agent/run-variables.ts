@@ -45,3 +45,11 @@ export async function readKeyVariables(
   }
   return Object.fromEntries(all);
 }
+
+/** Throws a StartError if `env` has another value than a key. */
+export function refuseReplacedKeys(ofKeys: Readonly<Record<string, string>>, env: Readonly<NodeJS.Dict<string>>): void {
+  const name = Object.keys(ofKeys).find((each) => env[each] !== ofKeys[each]);
+  if (name === undefined) return;
+  const advice = /._(?:URL|HOST|PORT)$/.test(name) ? 'give --uses another NAME=' : 'remove the key';
+  throw new StartError(`--env-from: a key sets ${name}, which run itself sets to ${env[name]}; ${advice}`);
+}

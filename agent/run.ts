@@ -27,7 +27,7 @@ import { resolveIdentity } from './identity.ts';
 import { options } from './run-options.ts';
 import { openTarget, type RunSurroundings, type RunTarget } from './run-target.ts';
 import { type UsedPorts, type UsesRequest, variablesOfUses } from './run-uses.ts';
-import { readKeyVariables, tooLargeText } from './run-variables.ts';
+import { readKeyVariables, refuseReplacedKeys, tooLargeText } from './run-variables.ts';
 
 /**
  * How long the start of the process waits for its address, which requires an answer from the
@@ -90,7 +90,7 @@ export async function run(request: RunRequest): Promise<number> {
       [0, process.getuid?.()].includes(user) || job?.processes().some((pid) => ownerOf(pid) === user) === true;
     const wanted = { names: uses.map(({ name }) => name), source: target.source, caller: flags.service };
     const ports = await request.openUses({ ...wanted, node, zone: values.zone, isOwnUser, environment });
-    ofUses = variablesOfUses(uses, closers.adopt(ports, close), ofKeys);
+    ofUses = variablesOfUses(uses, closers.adopt(ports, close), { ...process.env, ...ofKeys });
   }
   const signals: SignalRelay = { pending: [], deliver: undefined };
   const forgetSignals = onProcessSignals((signal) => {
@@ -105,6 +105,7 @@ export async function run(request: RunRequest): Promise<number> {
       if (stop() !== undefined) return exitCodeOf({ code: null, signal: stop()! });
     }
     const env = { ...process.env, ...ofKeys, ...ofUses, ...childEnvironment({ ...flags, id }, hostAddress.current) };
+    refuseReplacedKeys(ofKeys, env);
     job = await Job.start({ command, env, mark }, clock);
     log.debug('started', { command: command.join(' '), pid: job.pid });
     return await serve({ job, target, flags: { ...flags, id }, reachFlags, defaults, environment }, signals);

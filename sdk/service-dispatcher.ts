@@ -11,17 +11,17 @@ import { ServiceFeed } from './service-feed.ts';
 export interface DispatcherOptions extends AgentOptions {
   /** The service that makes the calls. Default: the one that this program has registered, or ROLLCALL_SERVICE. */
   readonly caller?: string;
-  /** The domains of the agent's host. Default: rollcall.internal and consul. */
+  /** The domains that the agent's host may have. Default: rollcall.internal and consul. */
   readonly domains?: readonly string[];
 }
 
 /** What Node's own `fetch` takes. It is also a dispatcher of the package undici. */
-export type FetchDispatcher = import('undici-types').Dispatcher;
+export type FetchDispatcher = import('undici-types').Dispatcher & Dispatcher;
 
 declare global {
   // TypeScript's library for browsers, which is the default, lacks this field.
   interface RequestInit {
-    dispatcher?: FetchDispatcher;
+    dispatcher?: import('undici-types').Dispatcher;
   }
 }
 
@@ -63,7 +63,7 @@ class ServiceDispatcher extends Dispatcher {
     const name = this.#names.get(origin) ?? this.#follow(origin);
     if (name === undefined) return this.#usual.dispatch(request, handler);
     name.feed.isUsed = true;
-    if (name.feed.isAnswered) this.#send(name, request, handler);
+    if (name.feed.isAnswered || (name.feed.hasWaited && !name.isCertain)) this.#send(name, request, handler);
     else void name.feed.answered().then(() => this.#send(name, request, handler));
     return true;
   }
@@ -79,7 +79,7 @@ class ServiceDispatcher extends Dispatcher {
 
   #send(name: Name, request: Dispatcher.DispatchOptions, handler: Dispatcher.DispatchHandler): void {
     const { feed, isCertain, url } = name;
-    if (feed.isAnswered && !feed.wasRegistered && !isCertain) this.#usual.dispatch(request, handler);
+    if (isCertain ? feed.isForeign : !feed.wasRegistered) this.#usual.dispatch(request, handler);
     else if (!new ServiceCall(name, request, handler).attempt()) {
       const error = feed.problem ?? new Error(`${url.host} has no available instance`);
       handler.onResponseError?.(undefined as never, error);
@@ -90,7 +90,9 @@ class ServiceDispatcher extends Dispatcher {
   #follow(origin: string): Name | undefined {
     const { domains = ['rollcall.internal', 'consul'] } = this.#options;
     const url = new URL(origin);
-    const isCertain = domains.some((domain) => url.hostname.replace(/\.$/, '').endsWith(`.${domain}`));
+    const isBelow = (domain: string): boolean => url.hostname.replace(/\.$/, '').endsWith(`.${domain}`);
+    // Nodes and prepared queries are left to DNS.
+    const isCertain = /\.(?:service|instance|virtual)\./.test(url.hostname) && domains.some(isBelow);
     if (!isCertain && (url.hostname === 'localhost' || !/^[\w-]+$/.test(url.hostname))) return undefined;
     const caller = (): string | undefined => this.#options.caller ?? ownService ?? process.env.ROLLCALL_SERVICE;
     const client = `${caller() ?? 'a program'} (SDK ${randomBytes(4).toString('hex')})`;

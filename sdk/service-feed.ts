@@ -36,6 +36,8 @@ export class ServiceFeed {
   wasRegistered = false;
   /** Why there has been no list yet. */
   problem: Error | undefined;
+  /** A request has waited for the agent in vain. */
+  hasWaited = false;
   /** Set at each call. */
   isUsed = true;
   readonly #options: FeedOptions;
@@ -54,9 +56,16 @@ export class ServiceFeed {
     return this.#hash !== '' || this.problem instanceof AgentRefusal;
   }
 
+  /** The agent does not take it for the name of a service, for example because its host has another domain. */
+  get isForeign(): boolean {
+    return this.problem instanceof AgentRefusal && this.problem.status === 400;
+  }
+
   /** Resolves when `isAnswered`, or when the agent has had its time. */
-  answered(): Promise<unknown> {
-    return awaited(Promise.race([this.#answered.promise, sleep(patienceMs, undefined, { ref: false })]));
+  async answered(): Promise<void> {
+    await awaited(Promise.race([this.#answered.promise, sleep(patienceMs, undefined, { ref: false })]));
+    if (!this.isAnswered && !this.hasWaited && this.problem) this.#options.link.complain(this.problem);
+    this.hasWaited = true;
   }
 
   /** Drains no longer wait for this program. Never rejects. */

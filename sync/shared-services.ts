@@ -41,6 +41,8 @@ export class SharedServices {
   readonly #registrar: Registrar;
   readonly #task: Task;
   readonly #listeners = new Set<() => void>();
+  /** The labels of the shared services that a local instance replaces. */
+  readonly #replaced = new Set<string>();
   readonly #records = new WeakMap<Instance, DesiredRecord>();
 
   constructor(options: SharedServicesOptions) {
@@ -88,7 +90,12 @@ export class SharedServices {
     };
     for (const entry of catalog.services()) {
       const { label } = entry;
-      if (this.#runsHere(label)) continue;
+      if (this.#runsHere(label)) {
+        this.#replaced.add(label);
+        continue;
+      }
+      if (this.#replaced.delete(label))
+        this.#options.log.warn(`${entry.name} no longer runs here: its calls now go to the shared cluster`);
       for (const { instance } of entry.whole().members())
         desired.set(
           instanceKey(instance.service, instance.slot),

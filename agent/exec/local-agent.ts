@@ -62,6 +62,7 @@ export function localAgent({ address, tls, token }: AgentPlace): LocalAgent {
     if (status === 200 || (isOfKeys && status === 404 && text === '')) return text;
     if (status === 404 || status === 405) throw stranger();
     const reason = printableLine(text.trim().slice(0, reasonCharsMax));
+    if (reason.startsWith('No path to datacenter')) throw new AgentRefusal(reason);
     if (status >= 500 || status === 408) throw new Error(`HTTP ${status}: ${reason}`);
     const right = limits.bytesMax === undefined ? 'write' : 'read the service';
     const advice =

@@ -14,7 +14,7 @@ import { first, type QueryFields } from './read-query.ts';
  * prepared queries look at it themselves.
  */
 const takesAnyDatacenter =
-  /^\/v1\/(?:agent\/|event\/list|catalog\/datacenters|rollcall\/(?:registry|resolve|traefik)|health\/|catalog\/(?!register|deregister)|query\/.*\/(?:execute|explain)\/?$)/i;
+  /^\/v1\/(?:agent\/|event\/list|catalog\/datacenters|rollcall\/(?:registry|resolve|copy|traefik)|health\/|catalog\/(?!register|deregister)|query\/.*\/(?:execute|explain)\/?$)/i;
 
 export interface KnownDatacenters {
   /** The datacenter of this agent. */

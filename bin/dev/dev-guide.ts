@@ -7,9 +7,13 @@ export function devGuide({ places, ready, sharedFrom }: RunningDev, command: str
   const isUsual = places.server === '127.0.0.1:2379' && places.agent === '127.0.0.1:8500';
   const run = isUsual ? `${command} run` : `${command} run --endpoints ${places.server}`;
   const hello = `node -e 'http.createServer((_, res) => res.end("hello\\n")).listen(0)'`;
+  const shared = [
+    `Services that do not run here come from ${sharedFrom}.`,
+    `Commands other than run also use that cluster. For this one, give them --endpoints ${places.server}.`,
+  ];
   return [
     ...Array.from(ready, ([role, addresses]) => `ready: ${role}: ${addresses.join(', ')}`),
-    ...(sharedFrom === undefined ? [] : ['', `Services that do not run here come from ${sharedFrom}.`]),
+    ...(sharedFrom === undefined ? [] : ['', ...shared]),
     '',
     'In another terminal, run a service, and call it from another program:',
     `  ${run} --service hello --check http:/ -- ${hello} &`,

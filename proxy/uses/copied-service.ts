@@ -70,7 +70,7 @@ export class CopiedService implements UsedService {
     // The agent has applied the datacenter and the port of the name.
     this.destination = { service: name.service, tag: name.tag, id: name.id };
     this.loaded = this.#first.promise;
-    this.#sources = new CopiedSources(clock);
+    this.#sources = new CopiedSources();
     this.#resolver = new Resolver({ sources: this.#sources, zone: ownZone, node, onChange, clock, log });
     this.vacancies = new Vacancies(this.#resolver);
     this.balancer = new Balancer({

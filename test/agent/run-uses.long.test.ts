@@ -160,3 +160,28 @@ test('a folder that is too large for the variables of a process is named', async
     t.regex(stderr, /--env-from many: the keys are too large/);
   }
 });
+
+test('--uses reaches another datacenter, and refuses an unknown one', async (t) => {
+  const [here, there] = await Promise.all([startXdsSite(t), startXdsSite(t, ['--datacenter=dc2'])]);
+  await there.put('web', 'far', { port: (await startHttpInstance(t, 'far')).port });
+  await here.must(`datacenter add dc2 --urls ${there.endpoint}`);
+  await eventually('the link', async () => (await fetch(`${here.api}/v1/rollcall/resolve/web?dc=dc2`)).ok);
+  for (const flagsOf of Object.values(ways)) {
+    const { WEB: port } = await portsOfUses(t, flagsOf(here), ['web.service.dc2.consul']);
+    t.is(await eventually('an answer', async () => (await fetch(`http://127.0.0.1:${port}/0`)).text()), 'far');
+  }
+  const flags = [`--agent=${here.api}`, '--service=job', '--port=0', '--uses=web.service.dc9.consul'];
+  const { code, stderr } = await execute(rollcallBin, ['run', ...flags, '--', 'true']);
+  t.is(code, 1);
+  t.regex(stderr, /--uses web: No path to datacenter/);
+});
+
+test('no flag replaces a key of --env-from silently', async (t) => {
+  const site = await startXdsSite(t);
+  for (const words of ['kv put app/PORT 1234', 'kv put app/DB_HOST far']) await site.must(words);
+  const run = (...flags) =>
+    execute(rollcallBin, ['run', `--agent=${site.api}`, '--service=job', '--env-from=app', ...flags, '--', 'true']);
+  t.is((await run('--port=1234')).code, 0);
+  t.regex((await run('--port=9000')).stderr, /a key sets PORT, which run itself sets to 9000/);
+  t.regex((await run('--port=0', '--uses=db')).stderr, /a key sets DB_HOST.*another NAME=/);
+});

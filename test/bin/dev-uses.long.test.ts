@@ -104,7 +104,9 @@ isolated(
     const revision = async () =>
       (await world.run('get --prefix --keys-only /rollcall/')).match(/\/(nodes|services|answering|usage)\/.*/g);
     const before = await revision();
-    await start().waitFor('Ctrl-C');
+    const dev = start();
+    await dev.waitFor('Ctrl-C');
+    t.regex(dev.stdout, /give them --endpoints 127\.0\.0\.1:2379/);
     const answers = async (name) => {
       const urls = Array(6).fill(`http://${name}.service.rollcall.internal/`).join(' ');
       return [
@@ -145,6 +147,7 @@ isolated(
     t.deepEqual(await revision(), before);
     await own.end('SIGTERM');
     await gets('prices', 'a');
+    t.regex(dev.stderr, /prices no longer runs here: its calls now go to the shared cluster/);
     await world.run('service split prices --remove');
     await world.run('service drain prices a');
     await gets('prices', 'canary');

@@ -88,9 +88,9 @@ test('the ACLs of the agent decide about keys and variables, and a partial list 
       ],
       variables,
     );
-  const { stderr, stdout } = await run('app/open');
-  t.true(stdout.includes(`<db  ${process.env.PATH}>`), stdout + stderr);
-  t.regex(stdout + stderr, /app\/open\/PATH is left out: a key may not set PATH/);
+  t.regex((await run('app/open')).stderr, /app\/open\/PATH.*a key may not set PATH/);
+  await core.run('kv', 'delete', 'app/open/PATH');
+  t.like(await run('app/open'), { code: 0, stdout: `<db  ${process.env.PATH}>\n` });
   const file = join(memoryDirectory(t), 'token');
   writeFileSync(file, 'job\n');
   t.regex((await run('app/open', { CONSUL_HTTP_TOKEN_FILE: file })).stdout, /<db /);

@@ -60,7 +60,8 @@ test('other names pass through, and a service that has lost its instances never 
   const options = { dispatcher: dispatcherOf(t, site) };
   const failure = async (url) => (await t.throwsAsync(fetch(url, options))).cause;
   for (const host of ['localhost', '127.0.0.1']) t.true((await fetch(`http://${host}:${port}/`, options)).ok);
-  for (const host of ['minio', 'www.example.com']) t.is((await failure(`http://${host}/`)).syscall, 'getaddrinfo');
+  const others = ['minio', 'www.example.com', 'web.service.consul', 'vm.node.consul', 'vm.node.rollcall.internal'];
+  for (const host of others) t.is((await failure(`http://${host}/`)).syscall, 'getaddrinfo');
   t.regex((await failure('http://absent.service.rollcall.internal/')).message, /has no available instance/);
   await site.put('minio', 'a', { port });
   await eventually('the new service', async () => (await fetch('http://minio/', options).catch(() => ({}))).ok);
@@ -85,6 +86,9 @@ test('an instance outlasts a restart of its host, and drains before it leaves', 
     t.regex((await site.must('service wait shop')).stdout, new RegExp(shop.id));
     await site.host.end('SIGKILL');
     await site.startHost();
+    // The drain is short, so the host must have reached the cluster.
+    await using _ = await register({ service: 'other', port }, options);
+    await site.must('service wait other');
   }
   t.deepEqual(await (await fetch(`${site.api}/v1/agent/services`)).json(), {});
   const history = await eventually(
@@ -105,8 +109,14 @@ withTools('npm', 'tar')("the package type-checks in an empty project, and runs t
   const script = `cp -r $0/sdk $0/tsconfig.json $1; cd $1/sdk; npm pack --silent; tar -xzf *.tgz --strip-components=1 -C $2`;
   t.like(await execute('sh', ['-ec', script, root, source, installed]), { code: 0 });
   const [, example] = /^```ts\n(.*?)^```/ms.exec(read('docs/reference/sdk.md'));
-  writeFileSync(join(project, 'shop.mts'), example.replaceAll('8080', port));
-  for (const flags of [[], ['--lib', 'esnext']]) {
+  const withUndici = `import * as undici from 'undici';
+export const others = () => [
+  undici.setGlobalDispatcher(dispatcher()),
+  undici.request('http://a/', { dispatcher: dispatcher() }),
+  undici.fetch('http://a/', { dispatcher: dispatcher() }),
+];`;
+  writeFileSync(join(project, 'shop.mts'), example.replaceAll('8080', port) + withUndici);
+  for (const flags of [[], ['--lib', 'esnext', '--exactOptionalPropertyTypes']]) {
     const checked = await execute('sh', [
       '-c',
       'cd $0; node_modules/.bin/tsc --noEmit --strict --module nodenext "$@" shop.mts',

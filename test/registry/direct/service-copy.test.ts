@@ -13,7 +13,7 @@ import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 function resolverOf(datacenters, zone) {
   const clock = new SimulatedClock();
-  const sources = new CopiedSources(clock);
+  const sources = new CopiedSources();
   const resolver = new Resolver({ sources, zone, onChange: () => {}, clock, log: silentLogger });
   sources.load({ datacenters });
   resolver.update();
