@@ -7,7 +7,7 @@ import { printableLine } from '../../common/printable-text.ts';
 import type { JournalEntry } from '../../registry/records/journal/journal-entry.ts';
 import {
   causeCharsMax,
-  changeWords,
+  changeTexts,
   namesInstance,
   subjectText,
 } from '../../registry/records/journal/journal-entry.ts';
@@ -29,7 +29,7 @@ export function chatText(entries: readonly JournalEntry[]): string {
 
 function lineOf(entry: JournalEntry): string {
   const { cause, count, event, kind, name, node, service } = entry;
-  const { after, before } = changeWords(entry);
+  const { after, before } = changeTexts(entry);
   const subject = code(namesInstance(kind) ? `${service}/${name}` : subjectText(entry), nameCharsMax);
   const place = namesInstance(kind) && node !== '' ? ` on ${code(node, nameCharsMax)}` : '';
   const what =

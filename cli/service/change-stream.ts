@@ -1,14 +1,17 @@
 // Follows the registry and delivers each change as an entry of the journal, without waiting for the
 // keeper to write it.
 
+import { isDenied } from '../../common/client/is-denied.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { copyOfEvent } from '../../common/client/watch/event-copy.ts';
 import { createWatcher, type Watcher, type WatcherOptions } from '../../common/client/watch/watcher.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
 import { unless } from '../../common/wire/api/errors.ts';
 import { type Event, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { get } from '../../common/wire/api/txn.ts';
 import { ChangeReader, withoutLists } from '../../registry/journal/change-reader.ts';
+import { type MarkedRecords, readMarkedRecords } from '../../registry/journal/marked-records.ts';
 import { instanceRecords } from '../../registry/records/instances/instance-value.ts';
 import { intentionRecords } from '../../registry/records/intentions/intention.ts';
 import { journalRecords } from '../../registry/records/journal/journal-batch.ts';
@@ -28,6 +31,7 @@ const viewersRanges = [nodeRecords.prefix, registryPrefix(), rulesRecords.prefix
   prefixRange,
 );
 const gatherMs = 200;
+const retryMs = 1_000;
 
 /**
  * Calls `onEntries` from now on, and `onRefused` if the cluster refuses to continue. Returns a
@@ -48,6 +52,7 @@ export async function followChanges(
   for (const { prefix, range } of mayReadAll ? [] : [intentionRecords, aliasRecords])
     if (await mayRead(prefix)) ranges.push(range);
   let watchers: readonly Watcher[] = [];
+  let delivered = Promise.resolve();
   const close = (): void => {
     for (const watcher of watchers) watcher.close();
   };
@@ -57,9 +62,13 @@ export async function followChanges(
     const { header, responses } = await askCluster(session, 'txn', { success });
     const kvs = responses.flatMap(({ responseRange }) => responseRange?.kvs ?? []);
     const reader = new ChangeReader(undefined, kvs);
-    const deliver = (events: readonly Event[]): void => {
-      const nowMs = clock.wallMs();
-      onEntries(reader.read(events, () => ({ firstMs: nowMs, atMs: nowMs })));
+    const deliver = (received: readonly Event[]): void => {
+      const [events, nowMs] = [received.map(copyOfEvent), clock.wallMs()];
+      const read = async (): Promise<void> => {
+        const records = await markedRecords(session, events);
+        onEntries(reader.read(events, () => ({ firstMs: nowMs, atMs: nowMs }), records));
+      };
+      delivered = delivered.then(read).catch(onRefused);
     };
     const options: Omit<WatcherOptions, 'key'> = {
       clock,
@@ -79,6 +88,19 @@ export async function followChanges(
   };
   await follow(0);
   return close;
+}
+
+/** Like the watch, it outlasts an outage of the cluster. */
+async function markedRecords(session: Session, events: readonly Event[]): Promise<MarkedRecords> {
+  for (;;) {
+    try {
+      return await readMarkedRecords({ service: session.client, call: () => session.call() }, events);
+    } catch (error) {
+      if (isDenied(error)) throw error;
+      session.out.complain(`a drained instance cannot be read: ${messageOf(error)}; trying again`);
+      await new Promise<void>((resolve) => session.clock.after(retryMs, resolve));
+    }
+  }
 }
 
 /** Joins several watches. An event that is later than `gatherMs` is still delivered, but may lack its cause. */

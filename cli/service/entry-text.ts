@@ -1,7 +1,7 @@
 // An entry of the journal as a row of a table.
 
 import {
-  changeWords,
+  changeTexts,
   type JournalEntry,
   namesInstance,
   spanText,
@@ -13,7 +13,7 @@ export const entryHeader = ['TIME', 'EVENT', 'NAME', 'NODE', 'CHANGE', 'CAUSE', 
 
 export function entryRow(entry: JournalEntry): readonly string[] {
   const { atMs, event, kind, service, name, node, actor } = entry;
-  const { before, after } = changeWords(entry);
+  const { before, after } = changeTexts(entry);
   return [
     timeText(atMs),
     event,

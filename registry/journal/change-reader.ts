@@ -1,5 +1,5 @@
-// Turns the changes of the registry into entries of the journal. Pure; it remembers only who holds
-// which lease, because that says who wrote a record. A change that leaves every answer as it was
+// Turns the changes of the registry into entries of the journal. Pure; it remembers only the holders
+// of leases, the holds and the marks of drains. A change that leaves every answer as it was
 // (a new lease after a restart, the text of a check) is no entry.
 
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
@@ -7,17 +7,19 @@ import { dropOldest } from '../../common/runtime/drop-oldest.ts';
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { defaultPrefix } from '../records/declaration.ts';
 import { keyOfDrained, nodeDrainRecords } from '../records/drains/drained-instances.ts';
-import type { Instance } from '../records/instances/instance.ts';
+import { type Instance, placeText } from '../records/instances/instance.ts';
 import { parseInstanceValue } from '../records/instances/instance-value.ts';
 import { hasNoResult, problemOf, verdictOf } from '../records/instances/verdict.ts';
 import { type ChangeNote, clusterActor, noteKey, noteRecords } from '../records/journal/change-note.ts';
+import { type Former, formerFacts } from '../records/journal/former-facts.ts';
 import {
+  drainedState,
+  isSameState,
   type JournalEntry,
   journalEntry,
   keeperName,
   type RecordedState,
   recordedState,
-  stateWord,
 } from '../records/journal/journal-entry.ts';
 import { changesOf, type RegistryChange } from '../records/journal/registry-change.ts';
 import {
@@ -26,13 +28,13 @@ import {
   labelRecords,
   serviceNameRecords,
 } from '../records/keeper/service-labels.ts';
-import { idOfSlot, nodeOfSlot } from '../records/layouts/instance-slot.ts';
 import { instanceKey, parseKey } from '../records/layouts/key-layout.ts';
 import { failedPrefix } from '../records/leases/failed-records.ts';
 import { type HeldRecord, heldPrefix, holdRecords, keyOfHeld } from '../records/leases/held-record.ts';
 import { holderText, type LeaseRecord, leaseRecords } from '../records/leases/lease-record.ts';
-import { failedNodeRecords } from '../records/nodes/node.ts';
+import { failedNodeRecords, labelTexts, nodeNameOf, parseNodeValue } from '../records/nodes/node.ts';
 import { type ChangeTime, narrowed } from './change-times.ts';
+import { type MarkedRecords, markedKey } from './marked-records.ts';
 import { rulesFacts } from './rules-entry.ts';
 import { tagsFacts } from './tags-entry.ts';
 
@@ -62,13 +64,15 @@ export class ChangeReader {
   readonly #holders = new Map<bigint, LeaseRecord>();
   readonly #ended = new Map<bigint, LeaseRecord>();
   /** Instances that are held, by their keys, without those that have been registered again. */
-  readonly #held = new Map<string, RecordedState | undefined>();
-  /** By the keys of the instances that somebody has drained: whether the instance is registered. */
-  readonly #drained = new Map<string, boolean>();
+  readonly #held = new Map<string, Instance | undefined>();
+  /** The keys of the instances that have the mark of a drain, before the revision that is being read. */
+  readonly #drained = new Set<string>();
+  /** Those whose marks that revision sets or deletes. */
+  #switched: ReadonlySet<string> = new Set();
   /** The last host that has lost its name. */
   #removal: (ChangeNote & { readonly atMs: number }) | undefined;
 
-  /** `known`: the keys below `registryPrefix` that existed before the first events, and after them the drained instances. */
+  /** `known`: the keys below `registryPrefix` that existed before the first events. */
   constructor(prefix: string = defaultPrefix, known: readonly KeyValue[] = []) {
     this.#prefix = prefix;
     for (const kv of known) this.#know(kv);
@@ -77,10 +81,9 @@ export class ChangeReader {
   #know({ key, value, lease }: KeyValue): void {
     const name = key.toString();
     const held = keyOfHeld(name, this.#prefix);
-    if (held !== undefined) this.#held.set(held, stateOf(heldInstance(held, value, this.#prefix)?.instance));
+    if (held !== undefined) this.#held.set(held, heldInstance(held, value, this.#prefix)?.instance);
     const drained = keyOfDrained(name, this.#prefix);
-    if (drained !== undefined) this.#drained.set(drained, false);
-    if (this.#drained.has(name)) this.#drained.set(name, true);
+    if (drained !== undefined) this.#drained.add(drained);
     if (!name.startsWith(leaseRecords.under(this.#prefix).prefix)) return;
     const record = leaseRecords.parse(value);
     if (record !== undefined) this.#holders.set(lease, record);
@@ -88,16 +91,25 @@ export class ChangeReader {
 
   /**
    * The entries for whole revisions of events with previous values, in their order. `timeOf`: when
-   * the change at a revision happened.
+   * the change at a revision happened. `records`: what `readMarkedRecords` has found for these events.
    */
-  read(events: readonly Event[], timeOf: (revision: number) => ChangeTime): JournalEntry[] {
+  read(events: readonly Event[], timeOf: TimeOf, records: MarkedRecords = new Map()): JournalEntry[] {
+    if (!events.some((event) => markedKey(event, this.#prefix))) return this.#read(events, timeOf, records);
     // A mark changes the states of later entries only.
-    const hasMark = events.some(({ kv }) => keyOfDrained(String(kv?.key), this.#prefix) !== undefined);
-    const parts = hasMark ? Map.groupBy(events, ({ kv }) => kv?.modRevision).values() : [events];
-    return [...parts].flatMap((part) => this.#read(part, timeOf));
+    return [...Map.groupBy(events, ({ kv }) => kv?.modRevision).values()].flatMap((part) => {
+      const switches = part.flatMap((event) => {
+        const key = markedKey(event, this.#prefix);
+        return key !== undefined && this.#drained.has(key) !== (event.type === EventEventType.PUT) ? key : [];
+      });
+      this.#switched = new Set(switches);
+      const entries = this.#read(part, timeOf, records);
+      for (const key of switches) if (!this.#drained.delete(key)) this.#drained.add(key);
+      this.#switched = new Set();
+      return entries;
+    });
   }
 
-  #read(events: readonly Event[], timeOf: (revision: number) => ChangeTime): JournalEntry[] {
+  #read(events: readonly Event[], timeOf: TimeOf, records: MarkedRecords): JournalEntry[] {
     const notes = new Map<number, ChangeNote>();
     const marked: JournalEntry[] = [];
     for (const { type, kv, prevKv } of events) {
@@ -116,8 +128,9 @@ export class ChangeReader {
         else if (prevKv !== undefined) this.#end(prevKv);
       }
     }
-    /** The records of held instances that are registered again, with their states before. */
-    const returned = new Map<KeyValue, RecordedState | undefined>();
+    /** The records of held instances that are registered again, with the instances as they were held. */
+    const returned = new Map<KeyValue | undefined, Instance | undefined>();
+    const written = new Set(this.#switched.size === 0 ? [] : events.map(({ kv }) => String(kv?.key)));
     // Only now is the note of each change known.
     for (const event of events) {
       const { type, kv } = event;
@@ -134,16 +147,27 @@ export class ChangeReader {
       }
       const rules = rulesFacts({ key, prefix: this.#prefix }, event, note);
       if (rules !== undefined) marked.push(journalEntry({ ...time, ...rules, revision: kv.modRevision }));
-      if (this.#drained.has(key)) this.#drained.set(key, type === EventEventType.PUT);
-      const entry = this.#drainFacts(key, event, note) ?? this.#nodeDrainFacts(key, event, note, time);
+      const drained = keyOfDrained(key, this.#prefix) ?? '';
+      // If the record changes together with its mark, the entry about the record says both.
+      const entry =
+        this.#switched.has(drained) && !written.has(drained)
+          ? this.#drainFacts(drained, { event, note, record: records.get(event) })
+          : this.#nodeDrainFacts(key, event, note, time);
       if (entry !== undefined) marked.push(journalEntry({ ...time, ...entry, revision: kv.modRevision }));
     }
     const changed = changesOf(events, this.#prefix).flatMap((change) => {
-      const entry = this.#entryOf(change, notes.get(change.revision), timeOf(change.revision));
-      const { after } = change;
-      const isReturned = entry !== undefined && after !== undefined && returned.has(after);
-      const tags = this.#tagsEntry(change, timeOf(change.revision));
-      return [isReturned ? returnedEntry(entry, returned.get(after)) : entry, tags].filter((it) => it !== undefined);
+      const { after, revision } = change;
+      const time = timeOf(revision);
+      const [state, tags] =
+        change.subject.kind === 'node'
+          ? [this.#nodeFacts(change)]
+          : this.#changeFacts(change, time, returned.get(after));
+      const entry = state && withNote(journalEntry({ ...time, revision, ...state }), notes.get(revision));
+      const isReturned = entry !== undefined && returned.has(after);
+      return [
+        isReturned ? returnedEntry(entry, this.#stateOf('before', returned.get(after))) : entry,
+        tags && journalEntry({ ...time, revision, ...tags }),
+      ].filter((it) => it !== undefined);
     });
     return marked.length === 0 ? changed : [...changed, ...marked].sort((a, b) => a.revision - b.revision);
   }
@@ -156,33 +180,28 @@ export class ChangeReader {
     dropOldest(this.#ended, endedLeasesMax);
   }
 
-  #entryOf(change: RegistryChange, note: ChangeNote | undefined, time: ChangeTime): JournalEntry | undefined {
-    const facts = change.subject.kind === 'node' ? this.#nodeFacts(change) : this.#instanceFacts(change, time);
-    if (facts === undefined) return undefined;
-    return withNote(journalEntry({ ...time, revision: change.revision, ...facts }), note);
-  }
-
-  #tagsEntry({ after, before, revision, subject }: RegistryChange, time: ChangeTime): JournalEntry | undefined {
-    if (subject.kind !== 'instance' || after === undefined) return undefined;
-    // Few instances have such checks, and parsing all of them again would slow a burst down.
-    if (![before, after].some((kv) => kv?.value.includes('"tagChecks"'))) return undefined;
-    const [was, is] = [before && instanceOf(before, subject).instance, instanceOf(after, subject).instance];
-    const facts = is && tagsFacts(was, is);
-    return facts && journalEntry({ ...time, ...facts, revision, actor: this.#holderOf(after) });
-  }
-
   #nodeFacts(change: RegistryChange): Facts | undefined {
-    const { cause, subject, after } = change;
+    const { cause, subject, after, before } = change;
     if (subject.kind !== 'node' || cause === 'changed') return undefined;
     const facts = { kind: 'node', name: subject.name, node: subject.name, event: cause } as const;
-    return { ...facts, ...(after === undefined ? this.#endReason(change) : { actor: this.#holderOf(after) }) };
+    if (after !== undefined) return { ...facts, actor: this.#holderOf(after) };
+    const parsed = parseNodeValue(before!.value, subject.name);
+    const former = 'node' in parsed ? formerFacts({ ...parsed.node, tags: labelTexts(parsed.node.meta) }) : undefined;
+    return { ...facts, ...this.#endReason(change), former };
   }
 
-  #instanceFacts(change: RegistryChange, time: ChangeTime): Facts | undefined {
+  /** What has happened to the state of an instance, and to its tags. `held`: the instance, if it was held until now. */
+  #changeFacts(change: RegistryChange, time: ChangeTime, held?: Instance): readonly (Facts | undefined)[] {
+    const { after, before, subject } = change;
+    if (subject.kind !== 'instance') return [];
+    const [was, is] = [before && instanceOf(before, subject), after && instanceOf(after, subject)];
+    const tags = is?.instance && tagsFacts(was?.instance ?? held, is.instance);
+    return [this.#instanceFacts(change, { was, is }, time), tags && { ...tags, actor: this.#holderOf(after!) }];
+  }
+
+  #instanceFacts(change: RegistryChange, { is, was }: ReadChange, time: ChangeTime): Facts | undefined {
     const { cause, subject, before, after } = change;
     if (subject.kind !== 'instance') return undefined;
-    const was = before === undefined ? undefined : instanceOf(before, subject);
-    const is = after === undefined ? undefined : instanceOf(after, subject);
     const some = is?.instance ?? was?.instance;
     const since = is?.instance?.since;
     const identity = {
@@ -192,8 +211,9 @@ export class ChangeReader {
       name: some?.id ?? subject.id,
       slot: subject.id,
       node: some?.node || some?.address || '',
-      before: this.#stateOf(was?.instance, before),
-      after: this.#stateOf(is?.instance, after),
+      before: this.#stateOf('before', was?.instance, before),
+      after: this.#stateOf('after', is?.instance, after),
+      former: is?.instance === undefined ? formerOf(was?.instance) : undefined,
     } as const;
     if (after === undefined) {
       const event = cause === 'expired' ? 'expired' : 'deregistered';
@@ -208,12 +228,9 @@ export class ChangeReader {
     }
     const taken = this.#takenFrom(before, after);
     if (taken !== undefined) return { ...identity, event: 'taken-over', cause: taken, actor };
-    const isSame =
-      stateWord(identity.before) === stateWord(identity.after) &&
-      identity.before?.isServing === identity.after?.isServing &&
-      identity.before?.isMaintenance === identity.after?.isMaintenance;
-    if (isSame) return undefined;
-    const event = identity.after?.status === 'draining' ? 'draining' : 'status';
+    if (isSameState(identity.before, identity.after)) return undefined;
+    const isDrainBegun = identity.after?.status === 'draining' && identity.before?.status !== 'draining';
+    const event = isDrainBegun ? 'draining' : 'status';
     return { ...identity, event, cause: evidence ?? 'its checks pass', actor };
   }
 
@@ -242,30 +259,38 @@ export class ChangeReader {
     return holder === undefined ? '' : holderText(holder);
   }
 
-  #stateOf(instance: Instance | undefined, record: KeyValue | undefined): RecordedState | undefined {
-    const isDrained =
-      instance !== undefined && this.#drained.has(instanceKey(instance.service, instance.slot, this.#prefix));
-    if (isDrained) return drainedState;
+  /** Before or after the revision that is being read. A held instance has no `record`. */
+  #stateOf(side: 'before' | 'after', instance: Instance | undefined, record?: KeyValue): RecordedState | undefined {
+    if (instance === undefined) return undefined;
     // Later, a process may report a failure without any text.
     const isNew = record !== undefined && record.createRevision === record.modRevision;
-    return isNew && instance !== undefined && hasNoResult(instance) ? uncheckedState : stateOf(instance);
+    const state = isNew && hasNoResult(instance) ? uncheckedState : recordedState(instance);
+    const key = instanceKey(instance.service, instance.slot, this.#prefix);
+    const isDrained = this.#drained.has(key) !== (side === 'after' && this.#switched.has(key));
+    return isDrained ? drainedState(state) : state;
   }
 
-  /** The record of the instance does not change, so its status is not known here. */
-  #drainFacts(mark: string, event: Event, note: ChangeNote | undefined): Facts | undefined {
-    const [key, isDrained] = [keyOfDrained(mark, this.#prefix), event.type === EventEventType.PUT];
-    if (key === undefined) return undefined;
-    const [place, isPresent] = [parseKey(key, this.#prefix), this.#drained.get(key) || this.#held.has(key)];
-    if (place.kind !== 'instance' || this.#drained.has(key) === isDrained) return undefined;
-    if (isDrained) this.#drained.set(key, true);
-    else this.#drained.delete(key);
-    // The end of the instance was that of its drain.
-    if (!isDrained && note === undefined && !isPresent) return undefined;
-    const { service, id: slot } = place;
-    const identity = { service, slot, name: idOfSlot(slot), node: nodeOfSlot(slot) ?? '' };
-    const [before, after] = isDrained ? [servingState, drainedState] : [drainedState, servingState];
-    const reason = drainReason(event, note);
-    return { kind: 'instance', event: isDrained ? 'draining' : 'status', ...identity, before, after, ...reason };
+  /** Undefined for an absent instance: its own end was that of its drain. */
+  #drainFacts(key: string, { event, note, record }: MarkChange): Facts | undefined {
+    const place = parseKey(key, this.#prefix);
+    if (place.kind !== 'instance') return undefined;
+    const instance = record === undefined ? this.#held.get(key) : instanceOf(record, place).instance;
+    if (instance === undefined) return undefined;
+    const isDrained = event.type === EventEventType.PUT;
+    const { actor, cause } = drainReason(event, note);
+    const problem = isDrained ? undefined : problemOf(verdictOf(instance));
+    return {
+      kind: 'instance',
+      event: isDrained ? 'draining' : 'status',
+      service: place.service,
+      slot: place.id,
+      name: instance.id,
+      node: nodeNameOf(instance),
+      before: this.#stateOf('before', instance, record),
+      after: this.#stateOf('after', instance, record),
+      cause: [cause, problem].filter(Boolean).join('; '),
+      actor,
+    };
   }
 
   #nodeDrainFacts(key: string, event: Event, note: ChangeNote | undefined, time: ChangeTime): Facts | undefined {
@@ -282,8 +307,8 @@ export class ChangeReader {
     const isHeld = type === EventEventType.PUT;
     const instanceKey = keyOfHeld(key, this.#prefix) ?? '';
     const found = heldInstance(instanceKey, (isHeld ? kv : prevKv)?.value, this.#prefix);
-    const state = stateOf(found?.instance);
-    if (isHeld) this.#held.set(instanceKey, state);
+    const state = this.#stateOf(isHeld ? 'after' : 'before', found?.instance);
+    if (isHeld) this.#held.set(instanceKey, found?.instance);
     else if (!this.#held.delete(instanceKey)) return []; // its agent is back, which is an entry already
     if (found === undefined) return [];
     const { instance, record, service, slot } = found;
@@ -303,7 +328,7 @@ export class ChangeReader {
         slot,
         name: instance?.id ?? slot,
         node: instance?.node ?? '',
-        ...(isHeld ? { after: state } : { before: state }),
+        ...(isHeld ? { after: state } : { before: state, former: formerOf(instance) }),
         cause: isHeld ? record.reason : end,
         actor: isHeld || isOver ? keeperName : '',
         revision: kv?.modRevision ?? 0,
@@ -318,9 +343,9 @@ function returnedEntry(entry: JournalEntry, before: RecordedState | undefined): 
   return journalEntry({ ...entry, event: 'released', before, cause });
 }
 
-function drainReason({ type }: Event, note: ChangeNote | undefined) {
+function drainReason({ type }: Event, note: ChangeNote | undefined): Pick<JournalEntry, 'actor' | 'cause'> {
   if (note !== undefined || type === EventEventType.PUT) return { actor: note?.by ?? '', cause: note?.why ?? '' };
-  return { cause: 'the mark of the drain was deleted' };
+  return { actor: '', cause: 'the mark of the drain was deleted' };
 }
 
 /** What the author of the change says is more precise. */
@@ -330,8 +355,16 @@ function withNote(entry: JournalEntry, { by, why }: ChangeNote = { by: '', why: 
 
 type Facts = Pick<JournalEntry, 'event' | 'kind' | 'name'> & Partial<JournalEntry>;
 
-const servingState = { status: 'passing', isServing: true } as const;
-const drainedState = { status: 'draining', isServing: false } as const;
+type TimeOf = (revision: number) => ChangeTime;
+type ReadChange = Readonly<Record<'was' | 'is', ReadInstance | undefined>>;
+
+interface MarkChange {
+  readonly event: Event;
+  readonly note: ChangeNote | undefined;
+  /** That of the instance. */
+  readonly record: KeyValue | undefined;
+}
+
 const uncheckedState = { status: 'critical', isServing: false, isUnchecked: true } as const;
 
 interface HeldInstance {
@@ -360,6 +393,6 @@ function instanceOf({ value }: Pick<KeyValue, 'value'>, place: { service: string
   return parseInstanceValue(value, place);
 }
 
-function stateOf(instance: Instance | undefined): RecordedState | undefined {
-  return instance === undefined ? undefined : recordedState(instance);
+function formerOf(instance: Instance | undefined): Former | undefined {
+  return instance && formerFacts({ address: placeText(instance), tags: instance.tags });
 }

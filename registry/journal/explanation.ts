@@ -5,7 +5,7 @@
 import { nearestNames } from '../../common/config/nearest.ts';
 import { type Instance, isServing } from '../records/instances/instance.ts';
 import { type Circumstances, type Verdict, verdictOf } from '../records/instances/verdict.ts';
-import type { JournalEntry } from '../records/journal/journal-entry.ts';
+import { isWithinDrain, type JournalEntry } from '../records/journal/journal-entry.ts';
 import { nodeNameOf } from '../records/nodes/node.ts';
 import { noSplit, type Split, tagShareOf } from '../records/routing/split.ts';
 import { type GoneInstance, goneInstances, lastEntries } from './journal-queries.ts';
@@ -85,7 +85,9 @@ export function explain(question: ExplainQuestion): Explanation {
   const own = entries.filter(
     (entry) => entry.kind === 'instance' && entry.service.toLowerCase() === service.toLowerCase(),
   );
-  const last = new Map([...lastEntries(own).values()].map((entry) => [entry.slot, entry]));
+  const last = new Map(
+    [...lastEntries(own.filter((entry) => !isWithinDrain(entry))).values()].map((entry) => [entry.slot, entry]),
+  );
   const isAsked = (name: string, slot: string): boolean => id === undefined || name === id || slot === id;
   const explained = instances
     .filter(({ instance }) => isAsked(instance.id, instance.slot))

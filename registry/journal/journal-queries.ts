@@ -3,7 +3,7 @@
 // of now, so that client commands, agent and core node give the same answers.
 
 import { compareText } from '../../common/runtime/compare-text.ts';
-import type { Instance } from '../records/instances/instance.ts';
+import { type Instance, placeText } from '../records/instances/instance.ts';
 import {
   hasEnded,
   isLost,
@@ -110,57 +110,64 @@ export interface PastInstance extends RecordedState {
   readonly id: string;
   readonly slot: string;
   readonly node: string;
+  /** With its port; empty if the journal does not have it. */
+  readonly address: string;
+  readonly tags: readonly string[];
   /** Its agent was silent, but it was answered nevertheless. */
   readonly isHeld: boolean;
   /** What is known about its problem at that time; empty if nothing. */
   readonly cause: string;
 }
 
+type Undone = Pick<PastInstance, 'service' | 'id' | 'slot' | 'node' | 'address' | 'tags' | 'isHeld'> & {
+  /** Undefined while it did not exist. */
+  readonly state: RecordedState | undefined;
+};
+
 /**
  * The instances at `atMs`: those of now, without what happened since. So the journal must reach
- * back to that time, but not to the registration of each instance.
+ * back to that time, but not to the registration of each instance. The drains of nodes are left to the caller.
  */
 export function instancesAt(
   entries: Iterable<JournalEntry>,
   present: Iterable<Instance>,
   atMs: number,
 ): PastInstance[] {
-  const states = new Map<string, PastInstance>();
+  const instances = new Map<string, Undone>();
   for (const instance of present) {
-    const { service, id, slot } = instance;
-    const place = { service, id, slot, node: nodeNameOf(instance), isHeld: instance.hold !== undefined };
-    states.set(placeOf(service, slot), { ...place, ...recordedState(instance), cause: '' });
+    const { hold, id, service, slot, tags } = instance;
+    const facts = { service, id, slot, tags, node: nodeNameOf(instance), address: placeText(instance) };
+    instances.set(placeOf(service, slot), { ...facts, isHeld: hold !== undefined, state: recordedState(instance) });
   }
-  /** Instances whose last entry before `atMs` has been seen. */
-  const settled = new Set<string>();
-  const ordered = inOrder(entries).filter(({ kind }) => kind === 'instance');
-  for (const entry of ordered.reverse()) {
+  /** The last entry about each instance until then. */
+  const last = new Map<string, JournalEntry>();
+  for (const entry of inOrder(entries).reverse()) {
+    if (entry.kind !== 'instance' && entry.kind !== 'tags') continue;
     const place = placeOf(entry.service, entry.slot);
-    if (entry.atMs > atMs) {
-      // An entry for many changes is undone as a whole.
-      if (entry.before === undefined) states.delete(place);
-      else {
-        const isHeld = entry.event === 'released';
-        states.set(place, { ...identityOf(entry), ...entry.before, isHeld, cause: '' });
-      }
-    } else {
-      const state = states.get(place);
-      const isUnchecked = !settled.has(place) && entry.after?.isUnchecked === true;
-      settled.add(place);
-      if (state?.cause !== '' || state.isServing) continue;
-      states.set(place, { ...state, ...(isUnchecked ? { isUnchecked } : {}), cause: entry.cause });
-    }
+    if (entry.atMs > atMs) instances.set(place, undone(instances.get(place), entry));
+    else if (entry.kind === 'instance' && !last.has(place)) last.set(place, entry);
   }
-  return [...states.values()].sort((a, b) => compareText(a.service, b.service) || compareText(a.id, b.id));
+  return [...instances]
+    .flatMap(([place, { state, ...facts }]): PastInstance[] => {
+      if (state === undefined) return [];
+      const { after, cause = '' } = last.get(place) ?? {};
+      const isUnchecked = after?.isUnchecked && state.status === 'critical';
+      const health = state.status === 'draining' ? (state.health ?? after?.health) : undefined;
+      const known = { ...(isUnchecked && { isUnchecked }), ...(health && { health }) };
+      return [{ ...facts, ...state, ...known, cause: state.isServing ? '' : cause }];
+    })
+    .sort((a, b) => compareText(a.service, b.service) || compareText(a.id, b.id));
 }
 
-function identityOf({
-  service,
-  name: id,
-  slot,
-  node,
-}: JournalEntry): Pick<PastInstance, 'service' | 'id' | 'slot' | 'node'> {
-  return { service, id, slot, node };
+/** The instance before the entry. An entry for many changes is undone as a whole. */
+function undone(later: Undone | undefined, entry: JournalEntry): Undone {
+  const { before, event, former, kind, name: id, node, service, slot } = entry;
+  const known = later ?? { service, id, slot, node, address: '', tags: [], isHeld: false, state: undefined };
+  const facts = { ...known, ...(former && { address: former.address ?? known.address, tags: former.tags ?? [] }) };
+  if (kind === 'tags') return facts;
+  // Only a drain begins or ends while an instance stays held.
+  const isHeld = event === 'released' || (known.isHeld && (event === 'draining' || event === 'status'));
+  return { ...facts, id, node, isHeld, state: before };
 }
 
 function placeOf(service: string, slot: string): string {

@@ -9,7 +9,6 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { put, remove } from '../../common/wire/api/txn.ts';
 import type { Term } from '../keeper/election.ts';
 import { keeperCall } from '../keeper/keeper-calls.ts';
-import { keyOfDrained } from '../records/drains/drained-instances.ts';
 import {
   batchesBetween,
   batchesSince,
@@ -67,14 +66,12 @@ export class JournalStore {
     return { kvs, revision };
   }
 
-  /** The keys below `registry/` at a revision, and the instances that their marks drain. Undefined if that is compacted. */
+  /** The keys below `registry/` at a revision. Undefined if that is compacted. */
   knownAt(revision: number): Promise<readonly m.KeyValue[] | undefined> {
-    return unless(['compacted'], async () => {
-      const kvs = [...(await this.read(prefixRange(registryPrefix(this.#prefix)), revision)).kvs];
-      for (const key of kvs.flatMap((kv) => keyOfDrained(kv.key.toString(), this.#prefix) ?? []))
-        await this.#eachPage({ key: Buffer.from(key), rangeEnd: Buffer.alloc(0), revision }, (kv) => kvs.push(kv));
-      return kvs;
-    });
+    return unless(
+      ['compacted'],
+      async () => (await this.read(prefixRange(registryPrefix(this.#prefix)), revision)).kvs,
+    );
   }
 
   /** The latest revision of the store. */

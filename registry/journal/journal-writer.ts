@@ -3,17 +3,19 @@
 // delays no other duty. It waits between two batches, longer after a large one: if a thousand
 // instances flap, the cluster gets a few more writes a minute.
 
+import { copyOfEvent } from '../../common/client/watch/event-copy.ts';
 import { watchUntilEnd } from '../../common/client/watch/watch-task.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { Task } from '../../common/runtime/tasks/task.ts';
 import type { Duty } from '../keeper/duty.ts';
-import type { TermContext } from '../keeper/keeper-calls.ts';
+import { keeperCall, type TermContext } from '../keeper/keeper-calls.ts';
 import { journalAgeMaxMs, type KnownMembers } from '../records/journal/journal-batch.ts';
 import { type JournalEntry, subjectOf } from '../records/journal/journal-entry.ts';
 import { registryRange } from '../records/layouts/key-layout.ts';
 import { ChangeReader } from './change-reader.ts';
 import { ChangeTimes } from './change-times.ts';
 import { batchEntriesMax, JournalStore } from './journal-store.ts';
+import { type MarkedRecords, markedKey, readMarkedRecords } from './marked-records.ts';
 import { MemberWatch, type MemberWatchOptions } from './member-watch.ts';
 import { missedChanges } from './missed-changes.ts';
 import { decisionMs, isUndecided, PendingEntries } from './pending-entries.ts';
@@ -47,6 +49,9 @@ export class JournalWriter implements Duty {
   #times: ChangeTimes;
   readonly #following: Task;
   readonly #writing: Task;
+  readonly #asking: Task;
+  /** The delivery that waits for the records of its drained instances. */
+  #asked: { readonly delivery: Delivery; done(): void } | undefined;
   readonly #pending = new PendingEntries();
   readonly #unread: UnreadChanges;
   readonly #members: MemberWatch;
@@ -80,6 +85,7 @@ export class JournalWriter implements Duty {
     this.#times = new ChangeTimes(clock, clock.wallMs());
     this.#following = new Task(options, { name: 'follow the registry for its journal', run: () => this.#follow() });
     this.#writing = new Task(options, { name: this.name, isPatient: true, run: () => this.#write() });
+    this.#asking = new Task(options, { name: 'read drained instances for the journal', run: () => this.#ask() });
     this.#unread = new UnreadChanges(clock, (delivery) => this.#read(delivery));
     this.#members = new MemberWatch({ ...options, onEntries: (entries) => this.#add(entries) });
     void this.#following.runNow();
@@ -88,6 +94,7 @@ export class JournalWriter implements Duty {
   close(): void {
     void this.#following.stop();
     void this.#writing.stop();
+    void this.#asking.stop();
     this.#unread.close();
     this.#members.close();
     this.#errors?.close();
@@ -155,9 +162,26 @@ export class JournalWriter implements Duty {
     return 0;
   }
 
-  #read({ events, revision, timeOf }: Delivery): void {
+  #read(delivery: Delivery): Promise<void> | undefined {
+    if (!delivery.events.some((event) => markedKey(event, this.#options.prefix))) return void this.#take(delivery);
+    return new Promise((done) => {
+      this.#asked = { delivery: { ...delivery, events: delivery.events.map(copyOfEvent) }, done };
+      void this.#asking.runNow();
+    });
+  }
+
+  async #ask(): Promise<void> {
+    if (this.#asked === undefined) return;
+    const [{ delivery, done }, { prefix, service }] = [this.#asked, this.#options];
+    const records = await readMarkedRecords({ service, call: keeperCall }, delivery.events, prefix);
+    this.#asked = undefined;
+    this.#take(delivery, records);
+    done();
+  }
+
+  #take({ events, revision, timeOf }: Delivery, records?: MarkedRecords): void {
     this.#received = revision;
-    for (const entry of this.#reader.read(events, timeOf)) {
+    for (const entry of this.#reader.read(events, timeOf, records)) {
       if (isUndecided(entry)) this.#wait(decisionMs);
       this.#pending.add(entry);
     }

@@ -7,7 +7,13 @@ import { defaultPrefix } from '../records/declaration.ts';
 import { drained, keyOfDrained } from '../records/drains/drained-instances.ts';
 import type { Instance } from '../records/instances/instance.ts';
 import { problemOf, verdictOf } from '../records/instances/verdict.ts';
-import { type JournalEntry, journalEntry, recordedState, subjectOf } from '../records/journal/journal-entry.ts';
+import {
+  drainedState,
+  type JournalEntry,
+  journalEntry,
+  recordedState,
+  subjectOf,
+} from '../records/journal/journal-entry.ts';
 import { parseKey, rollcallLayout } from '../records/layouts/key-layout.ts';
 import { keyOfHeld } from '../records/leases/held-record.ts';
 import type { Node } from '../records/nodes/node.ts';
@@ -51,7 +57,8 @@ export function missedChanges({
     const subject = subjectOf(entry);
     const before = isNew ? undefined : last.get(subject)?.after;
     last.delete(subject);
-    const isChanged = before !== undefined && before.status !== entry.after?.status;
+    const isChanged =
+      before !== undefined && (before.status !== entry.after?.status || before.health !== entry.after.health);
     const since = reading.kind === 'node' ? undefined : reading.instance.since;
     if (isNew) found.push({ ...entry, ...narrowed(time, since, false), revision: modRevision });
     else if (isChanged) {
@@ -62,7 +69,15 @@ export function missedChanges({
     const isEnded = entry.kind === 'instance' ? entry.after === undefined : entry.event !== 'registered';
     if (isEnded || entry.kind === 'member') continue;
     const before = entry.after;
-    const end = { event: 'deregistered', before, after: undefined, cause, actor: '', count: 1 } as const;
+    const end = {
+      event: 'deregistered',
+      before,
+      after: undefined,
+      former: undefined,
+      cause,
+      actor: '',
+      count: 1,
+    } as const;
     found.push({ ...entry, ...time, ...end });
   }
   return found;
@@ -83,7 +98,7 @@ function instanceEntry(instance: Instance, mark: Buffer | undefined): JournalEnt
     name,
     slot,
     node: node || address,
-    after: recordedState(seen),
+    after: mark === undefined ? recordedState(instance) : drainedState(recordedState(instance)),
     cause: problemOf(verdictOf(seen)) ?? '',
   });
 }

@@ -80,5 +80,6 @@ function wholeEntry(earlier: JournalEntry, later: JournalEntry): JournalEntry | 
 
 /** One entry for both, which are about the same subject; `later` happened last. */
 export function mergedEntry(earlier: JournalEntry, later: JournalEntry): JournalEntry {
-  return { ...later, before: earlier.before, firstMs: earlier.firstMs, count: earlier.count + later.count };
+  const { before, count, firstMs, former = later.former } = earlier;
+  return { ...later, before, former, firstMs, count: count + later.count };
 }

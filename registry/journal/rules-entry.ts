@@ -9,7 +9,7 @@ import type { JournalEntry } from '../records/journal/journal-entry.ts';
 import { aliasChangeText, aliasRecords } from '../records/routing/service-alias.ts';
 import { noRules, rulesChangeText, rulesRecords } from '../records/routing/service-rules.ts';
 
-type RulesFacts = Pick<JournalEntry, 'actor' | 'cause' | 'event' | 'kind' | 'name' | 'service'>;
+type RulesFacts = Pick<JournalEntry, 'actor' | 'cause' | 'event' | 'former' | 'kind' | 'name' | 'service'>;
 
 const subjects = [
   { kind: rulesRecords, event: 'rules-changed', textOf: rulesText },
@@ -28,7 +28,14 @@ export function rulesFacts(
   const [name, change] = [subject.kind.under(prefix).nameOf(key), subject.textOf(event)];
   if (change === '' || name === '') return undefined;
   const cause = note?.why ? `${change}; ${note.why}` : change;
-  return { kind: 'rules', event: subject.event, service: name, name, cause, actor: note?.by ?? '' };
+  const former = subject.kind === rulesRecords ? formerRules(event) : undefined;
+  return { kind: 'rules', event: subject.event, service: name, name, cause, actor: note?.by ?? '', former };
+}
+
+/** Undefined if the rules could not be read. */
+function formerRules({ prevKv }: Event): JournalEntry['former'] {
+  const before = prevKv === undefined ? { value: noRules } : rulesRecords.read(prevKv.value);
+  return 'value' in before ? { ...(before.value.split && { split: before.value.split }) } : undefined;
 }
 
 function aliasText({ kv, prevKv, type }: Event): string {

@@ -21,17 +21,22 @@ export interface Delivery {
   readonly timeOf: (revision: number) => ChangeTime;
 }
 
+/** Returns a promise if it must ask the cluster first. That never rejects, and later deliveries wait for it. */
+type Read = (delivery: Delivery) => Promise<void> | undefined;
+
 export class UnreadChanges {
   readonly #clock: Clock;
-  readonly #read: (delivery: Delivery) => void;
+  readonly #read: Read;
   readonly #waiting = new Fifo<Delivery>();
   #bytes = 0;
   /** When the reading so far is within its share, on the monotonic clock. */
   #paidAtMs = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
+  #isAsking = false;
+  #isClosed = false;
   #onEmpty: (() => void) | undefined;
 
-  constructor(clock: Clock, read: (delivery: Delivery) => void) {
+  constructor(clock: Clock, read: Read) {
     this.#clock = clock;
     this.#read = read;
   }
@@ -41,45 +46,58 @@ export class UnreadChanges {
   }
 
   add(delivery: Delivery): void {
-    if (this.#timer === undefined && this.#pauseMs <= 0) {
+    if (!this.#isBehind && this.#pauseMs <= 0) {
       this.#readNow(delivery);
       return;
     }
     this.#waiting.push({ ...delivery, events: delivery.events.map(copyOfEvent) });
     this.#bytes += bytesOf(delivery);
-    this.#timer ??= this.#readLater();
+    if (!this.#isBehind) this.#readLater();
   }
 
   /** Resolves when all is read, or this is closed. One caller at a time. */
   async emptied(): Promise<void> {
-    if (this.#timer !== undefined) await new Promise<void>((resolve) => (this.#onEmpty = resolve));
+    if (this.#isBehind && !this.#isClosed) await new Promise<void>((resolve) => (this.#onEmpty = resolve));
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#timer?.cancel();
-    this.#timer = undefined;
     this.#onEmpty?.();
+  }
+
+  get #isBehind(): boolean {
+    return this.#timer !== undefined || this.#isAsking;
   }
 
   get #pauseMs(): number {
     return this.#paidAtMs - this.#clock.monotonicMs();
   }
 
-  #readLater(): Timer {
-    return this.#clock.after(Math.max(1, this.#pauseMs), () => {
-      while (this.#waiting.length > 0 && this.#pauseMs <= 0) {
-        const delivery = this.#waiting.shift()!;
-        this.#bytes -= bytesOf(delivery);
-        this.#readNow(delivery);
-      }
-      this.#timer = this.#waiting.length > 0 ? this.#readLater() : undefined;
-      if (this.#timer === undefined) this.#onEmpty?.();
-    });
+  #readLater(): void {
+    this.#timer = this.#clock.after(Math.max(1, this.#pauseMs), () => this.#readWaiting());
+  }
+
+  #readWaiting(): void {
+    this.#timer = undefined;
+    while (this.#waiting.length > 0 && this.#pauseMs <= 0 && !this.#isAsking) {
+      const delivery = this.#waiting.shift()!;
+      this.#bytes -= bytesOf(delivery);
+      this.#readNow(delivery);
+    }
+    if (this.#isAsking) return;
+    if (this.#waiting.length > 0) this.#readLater();
+    else this.#onEmpty?.();
   }
 
   #readNow(delivery: Delivery): void {
     const begunMs = this.#clock.monotonicMs();
-    this.#read(delivery);
+    const asking = this.#read(delivery);
+    this.#isAsking = asking !== undefined;
+    void asking?.then(() => {
+      this.#isAsking = false;
+      if (!this.#isClosed) this.#readWaiting();
+    });
     // More than a millisecond for each event means that the process was paused.
     const tookMs = Math.min(this.#clock.monotonicMs() - begunMs, delivery.events.length);
     this.#paidAtMs = Math.max(this.#paidAtMs, begunMs - creditMsMax / shareOfTime) + tookMs / shareOfTime;

@@ -2,6 +2,7 @@
 // whether discovery may return it. instance-value.ts parses stored values; key-layout.ts maps keys
 // to instances.
 
+import { formatHostPort } from '../../../common/config/host-port.ts';
 import { type ConsulDetails, consulDetails } from './consul-details.ts';
 import { type HoldTerms, holdTerms } from './hold-terms.ts';
 import { type Locality, locality } from './locality.ts';
@@ -136,6 +137,11 @@ export function isServing(instance: Instance): boolean {
   const { isAdmitted, isHidden, servesWarning, status } = instance;
   if (isHidden) return false;
   return status === 'passing' || isAdmitted === true || (status === 'warning' && servesWarning === true);
+}
+
+/** `10.0.0.5:8080`, or only the address if it does not listen. */
+export function placeText({ address, port }: Pick<Instance, 'address' | 'port'>): string {
+  return port === 0 ? address : formatHostPort({ host: address, port });
 }
 
 /** Its share of the clients. As in Consul, an instance with a warning has a weight of its own. */

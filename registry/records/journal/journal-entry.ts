@@ -15,6 +15,7 @@ import {
   isServing,
 } from '../instances/instance.ts';
 import { isInMaintenance } from '../instances/verdict.ts';
+import { type Former, unpackFormer } from './former-facts.ts';
 
 /**
  * `status`: a check or an operator changed the status. `deregistered`: removed on purpose.
@@ -24,8 +25,8 @@ import { isInMaintenance } from '../instances/verdict.ts';
  * `errors-ended`: proxies began and ceased to report that its requests fail. `no-instance` and
  * `no-instance-ended`: a service began and ceased to have callers but no instance. `rules-changed`: the
  * traffic rules of a service, or of `*`, have changed; the cause says how. `intention-changed`: the same for
- * its intention, also with the kind `rules`. `drain-ended`: a node is no longer drained. `tags-changed`: a check has
- * given the instance a tag, or taken it away. `alias-changed`, with the kind `rules`: a name leads to another service.
+ * its intention, also with the kind `rules`. `drain-ended`: a node is no longer drained. `tags-changed`: the
+ * instance has got or lost a tag. `alias-changed`, with the kind `rules`: a name leads to another service.
  */
 export const journalEvents = [
   'registered',
@@ -52,6 +53,8 @@ export type JournalEvent = (typeof journalEvents)[number];
 export const journalKinds = ['instance', 'node', 'member', 'traffic', 'service', 'rules', 'drain', 'tags'] as const;
 export type JournalKind = (typeof journalKinds)[number];
 
+const healthWords = ['passing', 'warning', 'critical', 'maintenance', 'unchecked'] as const;
+
 export interface RecordedState {
   readonly status: InstanceStatus;
   /** Whether discovery returned it. */
@@ -60,6 +63,23 @@ export interface RecordedState {
   readonly isUnchecked?: true;
   /** It is critical because somebody wanted that: as in Consul, maintenance is a critical check. */
   readonly isMaintenance?: true;
+  /** Only under the mark of a drain, which decides `status`: what the record of the instance says. */
+  readonly health?: (typeof healthWords)[number];
+}
+
+/** The state of the same instance under the mark of a drain. */
+export function drainedState({ isMaintenance, isUnchecked, status }: RecordedState): RecordedState {
+  const health = isMaintenance ? 'maintenance' : isUnchecked ? 'unchecked' : status;
+  return { status: 'draining', isServing: false, ...(health !== 'draining' && { health }) };
+}
+
+export function isSameState(a: RecordedState | undefined, b: RecordedState | undefined): boolean {
+  return (
+    stateWord(a) === stateWord(b) &&
+    a?.isServing === b?.isServing &&
+    a?.isMaintenance === b?.isMaintenance &&
+    a?.health === b?.health
+  );
 }
 
 export function recordedState(instance: Instance): RecordedState {
@@ -83,6 +103,8 @@ export interface JournalEntry {
   /** Undefined if it did not exist, and for nodes and members. */
   readonly before: RecordedState | undefined;
   readonly after: RecordedState | undefined;
+  /** Only if the entry ends or replaces something that the past needs. */
+  readonly former?: Former | undefined;
   /** The evidence, for example the output of a check; empty if unknown. */
   readonly cause: string;
   /** `agent on host-a`, `alice on host-b`; empty if unknown. */
@@ -120,6 +142,7 @@ export function journalEntry(fields: NewEntry): JournalEntry {
     node: fields.node ?? '',
     before: fields.before,
     after: fields.after,
+    former: fields.former,
     cause: truncated(maskUrls(fields.cause ?? ''), causeCharsMax),
     actor: truncated(fields.actor ?? '', actorCharsMax),
     revision: fields.revision ?? 0,
@@ -169,14 +192,27 @@ export function changeWords(entry: JournalEntry): { readonly before: string; rea
   };
 }
 
+/** The same for people, with the health of a drained instance unless it passes: `draining (critical)`. */
+export function changeTexts(entry: JournalEntry): { readonly before: string; readonly after: string } {
+  const { after, before } = changeWords(entry);
+  const note = ({ health = 'passing' }: Partial<RecordedState> = {}): string =>
+    health === 'passing' ? '' : ` (${health})`;
+  return { before: before + note(entry.before), after: after + note(entry.after) };
+}
+
+/** Whether only the health of a drained instance has changed, which no client notices. */
+export function isWithinDrain({ after, before, event }: JournalEntry): boolean {
+  return event === 'status' && before?.status === 'draining' && after?.status === 'draining';
+}
+
 /** Whether it begins or ends something that the keeper concludes from the reports of hosts. */
 export function isReported({ kind }: Pick<JournalEntry, 'kind'>): boolean {
   return kind === 'traffic' || kind === 'service';
 }
 
 /** Whether it may be merged with others like it. The end of a drain has an author, which would be lost. */
-export function isMergeable({ before, event }: JournalEntry): boolean {
-  return event === 'status' && before?.status !== 'draining';
+export function isMergeable(entry: JournalEntry): boolean {
+  return (entry.event === 'status' && entry.before?.status !== 'draining') || isWithinDrain(entry);
 }
 
 /** Whether entries of this kind have a service and a slot. */
@@ -207,6 +243,9 @@ export function packEntry(entry: JournalEntry): Record<string, unknown> {
     ...(node === '' ? {} : { node }),
     ...(before === undefined ? {} : { before: packState(before) }),
     ...(after === undefined ? {} : { after: packState(after) }),
+    ...(before?.health === undefined ? {} : { wasHealth: before.health }),
+    ...(after?.health === undefined ? {} : { health: after.health }),
+    ...(entry.former === undefined ? {} : { former: entry.former }),
     ...(before?.isMaintenance ? { wasMaintenance: true } : {}),
     // Without the field, the cause would decide.
     ...(after?.isMaintenance || oldMaintenance.test(cause) ? { maintenance: after?.isMaintenance === true } : {}),
@@ -235,11 +274,12 @@ export function unpackEntry(packed: unknown): JournalEntry | undefined {
     service: textOf(fields.service),
     slot: namesInstance(kind) ? textOf(fields.slot) || name : '',
     node: textOf(fields.node),
-    before: withMaintenance(packedStates.get(fields.before), fields.wasMaintenance),
-    after: withMaintenance(
-      packedStates.get(fields.after),
-      fields.maintenance ?? oldMaintenance.test(textOf(fields.cause)),
-    ),
+    before: unpackState(fields.before, { isMaintenance: fields.wasMaintenance, health: fields.wasHealth }),
+    after: unpackState(fields.after, {
+      isMaintenance: fields.maintenance ?? oldMaintenance.test(textOf(fields.cause)),
+      health: fields.health,
+    }),
+    former: unpackFormer(fields.former),
     cause: textOf(fields.cause),
     actor: textOf(fields.actor),
     revision: numberOf(fields.revision) ?? 0,
@@ -270,8 +310,11 @@ const packedStates: ReadonlyMap<unknown, RecordedState> = new Map(
 /** Older entries have no field for maintenance: only their cause shows it. */
 const oldMaintenance = /^(?:the instance|node \S+) is in maintenance: /;
 
-function withMaintenance(state: RecordedState | undefined, isMaintenance: unknown): RecordedState | undefined {
-  return state?.status === 'critical' && isMaintenance === true ? { ...state, isMaintenance } : state;
+function unpackState(packed: unknown, more: Record<'health' | 'isMaintenance', unknown>): RecordedState | undefined {
+  const state = packedStates.get(packed);
+  if (state?.status === 'critical' && more.isMaintenance === true) return { ...state, isMaintenance: true };
+  const health = state?.status === 'draining' ? healthWords.find((word) => word === more.health) : undefined;
+  return state && health ? { ...state, health } : state;
 }
 
 function numberOf(value: unknown): number | undefined {

@@ -442,7 +442,7 @@ test('a new service with a check is one entry, with the first result', async (t)
   await clock.outcome(first.close());
 });
 
-test('a drain has its author, and the status of the record no longer counts until it is taken back', async (t) => {
+test('a drain and its end have their author, and changes of health between them are merged', async (t) => {
   const { clock, etcd, keeper, told } = cluster();
   const first = keeper();
   await clock.runFor(2_000);
@@ -463,6 +463,7 @@ test('a drain has its author, and the status of the record no longer counts unti
   t.deepEqual(told(), [
     'registered | web-1',
     'draining | web-1 | rollcall service drain | alice on host-b',
+    'status | web-1 | its checks pass',
     'status | web-1 | rollcall service drain | alice on host-b',
   ]);
   await clock.outcome(first.close());
