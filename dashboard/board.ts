@@ -3,16 +3,13 @@
 // however many pages there are.
 
 import {
-  failedHosts,
   type HealthFacts,
   healthVersion,
-  hostFactsOf,
+  knownNodes,
   knownServices,
   serviceHealth,
 } from '../registry/overview/health.ts';
-import { labelTexts, type Node, rejectedDefinitions } from '../registry/records/nodes/node.ts';
 import { BoardParts } from './board-parts.ts';
-import type { NodeRow } from './messages.ts';
 
 /** Times in the parts grow old: all parts are made again after this time. */
 export const renewalMs = 300_000;
@@ -62,8 +59,7 @@ export class Board {
       }),
       this.#nodes.replaceAll(knownNodes(facts), change, {
         nameOf: ({ name }) => name,
-        versionOf: ({ address, gone, isDrained, labels, rejected, zone }) =>
-          `${address} ${gone} ${isDrained} ${labels} ${rejected} ${zone}`,
+        versionOf: (node) => Object.entries(node).join(),
         toJson: (node) => JSON.stringify(node),
       }),
     ];
@@ -83,24 +79,4 @@ export class Board {
       `"nodes":${nodes.present},"goneNodes":${nodes.removed}`
     );
   }
-}
-
-function* knownNodes(facts: HealthFacts): Generator<NodeRow> {
-  const { catalog } = facts;
-  const rowOf = (name: string, { address = '', meta, zone }: Partial<Node> = {}): NodeRow => {
-    const labels = labelTexts(meta);
-    return {
-      name,
-      address,
-      ...(zone && { zone }),
-      ...(labels.length > 0 && { labels }),
-      ...(catalog.drains.hasNode(name) && { isDrained: true }),
-    };
-  };
-  for (const node of catalog.nodes()) {
-    const rejected = rejectedDefinitions(node);
-    yield { ...rowOf(node.name, node), ...(rejected.length > 0 && { rejected }) };
-  }
-  for (const [name, end] of failedHosts(hostFactsOf(facts)))
-    yield { ...rowOf(name, catalog.failed.node(name)), gone: end?.atMs ?? 0 };
 }

@@ -17,15 +17,16 @@ import type { Clock } from '../common/runtime/clock.ts';
 import type { DnsNeighbor } from '../common/runtime/role.ts';
 import { apiError } from '../common/wire/api/errors.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
-import { rowsAt } from '../registry/overview/past.ts';
 import { defaultPrefix } from '../registry/records/declaration.ts';
 import { labelOfService } from '../registry/records/names/dns-label.ts';
 import { withoutSecrets } from '../registry/records/secret-fields.ts';
 import type { Dashboard } from './dashboard.ts';
 import type { DashboardViews, WantedView } from './dashboard-views.ts';
 import { dnsAnswer, virtualAnswer } from './dns-answer.ts';
+import { drainState } from './drain-state.ts';
 import { addFolderRoutes } from './folder-routes.ts';
-import { allowedActions, changeInstance, drainProgressOf, instanceVerbs, permitAction } from './instance-actions.ts';
+import { allowedActions, changeInstance, instanceVerbs, permitAction } from './instance-actions.ts';
+import { foundEvents, pastOf } from './journal-answers.ts';
 import type { KeyPort } from './key-door.ts';
 import { addKeyRoutes } from './key-routes.ts';
 import type { Datacenters, Hello, ServiceDetails } from './messages.ts';
@@ -53,9 +54,9 @@ const overview = reads(({ query }) => [
   },
 ]);
 
-/** The latest ones; `rollcall service history` prints all. */
-const eventsMax = 500;
 const timeoutMs = 3_000;
+/** Prefixes that a page names to somebody who may not create a key. */
+const writableMax = 20;
 
 export function addDashboardRoutes(router: Routes, options: DashboardRoutesOptions): void {
   addPageRoutes(router);
@@ -128,9 +129,6 @@ export function addDashboardRoutes(router: Routes, options: DashboardRoutesOptio
       const entries = dashboard.journal.history.lastEntriesOf(name);
       const troubles = dashboard.troubles.current.get(label)?.bySlot;
       const details = serviceDetails({ catalog, entries, label, leases, troubles, vacantName, nowMs: clock.wallMs() });
-      const aliasOf = catalog.routing.aliases.get(label);
-      if (details === undefined && aliasOf !== undefined)
-        throw new ApiError(Status.NOT_FOUND, `this name is an alias of ${aliasOf}`);
       if (details === undefined && dashboard.hello.isPartial)
         throw new ApiError(Status.NOT_FOUND, 'this service has no instance that your token may see');
       if (details === undefined)
@@ -161,25 +159,15 @@ export function addDashboardRoutes(router: Routes, options: DashboardRoutesOptio
     show(context, async ({ usage }) => (await usage.view()).map(String(context.query.focus ?? ''))),
   );
   router.get('/ui/data/events', overview, (context) =>
-    show(context, async ({ journal }) => {
-      const untilMs = context.query.until === undefined ? Number.POSITIVE_INFINITY : Number(context.query.until);
-      if (Number.isNaN(untilMs)) throw new ApiError(Status.INVALID_ARGUMENT, 'until: expected a time in milliseconds');
-      const known = journal.entries();
-      const end = known.findLastIndex(({ firstMs }) => firstMs <= untilMs) + 1;
-      const entries = known.slice(Math.max(0, end - eventsMax), end).reverse();
-      if (entries.length > 0 || journal.problem === undefined) return entries;
-      throw new ApiError(Status.UNAVAILABLE, `the journal cannot be read: ${journal.problem}`);
+    show(context, async (view) => {
+      const words = String(context.query.words ?? '');
+      return foundEvents(view, { words, untilMs: msIn(context, 'until'), offsetMs: msIn(context, 'offset') ?? 0 });
     }),
   );
   router.get('/ui/data/past', overview, (context) =>
-    show(context, async ({ journal, registry }) => {
-      const atMs = Number(context.query.at);
-      if (!Number.isFinite(atMs)) throw new ApiError(Status.INVALID_ARGUMENT, 'at: expected a time in milliseconds');
-      if (journal.startMs === undefined || atMs < journal.startMs) {
-        throw new ApiError(Status.NOT_FOUND, 'the journal does not reach back to that time');
-      }
-      return { at: atMs, services: rowsAt(journal.entries(), registry.catalog.instances(), atMs) };
-    }),
+    show(context, async (view) =>
+      pastOf(view, msIn(context, 'at') ?? clock.wallMs(), context.query.service?.toString()),
+    ),
   );
   router.post(
     '/ui/data/instance/:verb',
@@ -234,18 +222,24 @@ export function addDashboardRoutes(router: Routes, options: DashboardRoutesOptio
   );
   router.get('/ui/data/drain', overview, (context) =>
     show(context, async (view, caller) => {
-      const { service, slot } = context.query;
-      const instance = { service: String(service), slot: String(slot) };
-      return (await drainProgressOf(readerOf(view, caller), instance, options.clock.wallMs())) ?? null;
+      const { node, service, slot } = context.query;
+      const subject = node === undefined ? { service: String(service), slot: String(slot) } : { node: String(node) };
+      return (await drainState(readerOf(view, caller), view.registry.catalog, subject, clock.wallMs())) ?? false;
     }),
   );
   addFolderRoutes(router, { ...options, answer });
   addKeyRoutes(router, { ...options, answer });
 }
 
+function msIn({ query }: Context, name: string): number | undefined {
+  if (query[name] === undefined) return undefined;
+  if (Number.isSafeInteger(Number(query[name]))) return Number(query[name]);
+  throw new ApiError(Status.INVALID_ARGUMENT, `${name}: expected a time in milliseconds`);
+}
+
 /** What the page may offer to this client. */
 function offersTo(caller: PageCaller, { role }: Pick<Hello, 'role'>): Partial<Hello> {
-  const { may, mode } = caller.access();
+  const { isEnforced, may, mode, rules } = caller.access();
   const mayAny = (level: Need['level']): boolean => may({ ...toReadAny('key'), level });
   const keys =
     caller.mayWrite && mayAny('write')
@@ -253,7 +247,14 @@ function offersTo(caller: PageCaller, { role }: Pick<Hello, 'role'>): Partial<He
       : mayAny('read') || toSeeKey(Buffer.from(defaultPrefix)).every(may)
         ? 'read'
         : 'none';
-  return { mayWrite: caller.mayWrite, keys, ...(role === 'agent' && mode !== 'off' && { hasAcls: true }) };
+  const writable = isEnforced && keys === 'write' ? rules?.writableKeys?.().slice(0, writableMax) : undefined;
+  return {
+    mayWrite: caller.mayWrite,
+    account: caller.account,
+    keys,
+    writable,
+    ...(role === 'agent' && mode !== 'off' && { hasAcls: true }),
+  };
 }
 
 function withoutSecretFields(caller: PageCaller): PageCaller {

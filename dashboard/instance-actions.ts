@@ -15,9 +15,7 @@ import {
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import { createdAt, isUnchanged, put, remove } from '../common/wire/api/txn.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
-import { bridgeProgress, concernedBridges } from '../registry/presence/bridge-progress.ts';
-import { confirmationSpreadMs, drainProgress } from '../registry/presence/drain-progress.ts';
-import { silentCallers } from '../registry/presence/silent-callers.ts';
+import { confirmationSpreadMs } from '../registry/presence/drain-progress.ts';
 import {
   drainedKey,
   drainedPrefix,
@@ -31,8 +29,7 @@ import { parseInstanceValue } from '../registry/records/instances/instance-value
 import { noteOperation, withOptionalNote } from '../registry/records/journal/change-note.ts';
 import { instanceKey, parseInstance, servicePrefix } from '../registry/records/layouts/key-layout.ts';
 import { heldKey, holdRecords } from '../registry/records/leases/held-record.ts';
-import { datacenterNamesRecord, datacenterRecords } from '../registry/records/routing/datacenter-record.ts';
-import type { DrainState, ServiceDetails } from './messages.ts';
+import type { ServiceDetails } from './messages.ts';
 import type { ActionAccess, PageCaller } from './page-caller.ts';
 import { toChangeInstance } from './page-needs.ts';
 
@@ -101,31 +98,6 @@ export async function changeInstance(access: ActionAccess, action: InstanceActio
     throw new ApiError(Status.FAILED_PRECONDITION, message);
   }
   return replace(access, action, stored, operationOf(stored, action));
-}
-
-/**
- * How far the readers are with a drain. Undefined without a mark: the record itself says that the
- * instance is draining, and nobody confirms that.
- */
-export async function drainProgressOf(
-  access: ActionAccess,
-  { service, slot }: Pick<InstanceAction, 'service' | 'slot'>,
-  nowMs: number,
-): Promise<DrainState | undefined> {
-  const mark = await read(access, drainedKey(service, slot));
-  if (mark === undefined) return undefined;
-  const drain = { instances: [{ service, slot }], revision: mark.modRevision };
-  const { confirmed, missing, ttlSeconds, open, readers } = await drainProgress(access.service, drain, access.call());
-  const silent = (await silentCallers(access, { ...drain, readers, nowMs })).map((node) => `the silent host ${node}`);
-  const busy = open.filter(({ requests }) => requests > 0).map(({ reader }) => `requests of ${reader}`);
-  const bridges = await bridgeProgress(access, await concernedBridges(access, drain.instances), drain.instances);
-  const inConsul = bridges.listings.map(({ id, node }) => `somebody to take ${id} on ${node} out of Consul`);
-  const others = await datacenterRecords.revisions(access).then(
-    ({ size }) => size > 0,
-    async () => Boolean((await datacenterNamesRecord.get(access))?.record),
-  );
-  const waitedFor = [...missing, ...silent, ...busy, ...bridges.missing, ...inConsul];
-  return { confirmed, missing: waitedFor, ttlSeconds, ...(others && { hasOtherDatacenters: true }) };
 }
 
 /** Its own mark, those of its former keys, and those that cover it across a bridge. */

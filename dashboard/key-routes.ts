@@ -4,19 +4,16 @@
 import type { Context } from 'koa';
 import type { BodyReader } from '../common/port/gateway/request-body.ts';
 import type { Routes } from '../common/port/routes/routes.ts';
-import { unless } from '../common/wire/api/errors.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
-import { get } from '../common/wire/api/txn.ts';
-import { keyOfFolder, validValues } from '../registry/kv/kept-records.ts';
-import { historiesBelow, purgeKeys, sendAll } from '../registry/kv/kept-store.ts';
-import { contentOf, type KeyAccess } from '../registry/kv/key-access.ts';
+import { deletedKeys } from '../registry/kv/deleted-keys.ts';
+import { purgeKeys } from '../registry/kv/kept-store.ts';
+import { contentOf } from '../registry/kv/key-access.ts';
 import { changeKey, type KeyAction } from '../registry/kv/key-changes.ts';
 import { type EditedScope, latestEdits } from '../registry/kv/key-edits.ts';
 import { valueAt } from '../registry/kv/key-history.ts';
-import type { DeletedKeys, ShownKey } from '../registry/kv/key-messages.ts';
+import type { ShownKey } from '../registry/kv/key-messages.ts';
 import { readKey, readRevision } from '../registry/kv/key-reader.ts';
 import { entryName, scopeOf } from '../registry/records/key-owner.ts';
-import { entryVersionRecords, plainVersionRecords } from '../registry/records/kv/history-records.ts';
 import { type KeyRoutesOptions, keyDoor } from './key-door.ts';
 
 export function addKeyRoutes(router: Routes, options: KeyRoutesOptions): void {
@@ -80,39 +77,4 @@ async function actionOf(verb: KeyAction['verb'], context: Context, bodies: BodyR
       else reject(new ApiError(Status.DEADLINE_EXCEEDED, 'the value did not arrive in time'));
     });
   });
-}
-
-const listedMax = 100;
-/** Each costs a read, because it may have been created again. */
-const checkedMax = 5_000;
-const areas = { entry: entryVersionRecords.prefix, plain: plainVersionRecords.prefix } as const;
-
-/** Lists the deleted keys whose last value is kept. The tree of keys does not have them any more. */
-async function deletedKeys(
-  access: KeyAccess,
-  scopes: readonly EditedScope[],
-  isWanted: (key: Buffer) => boolean,
-  nowMs: number,
-): Promise<DeletedKeys> {
-  const found: { readonly key: Buffer; readonly atMs: number }[] = [];
-  for (const scope of scopes) {
-    const histories = await unless(['permissionDenied'], () => historiesBelow(access, areas[scope]));
-    for (const [folder, history] of histories ?? []) {
-      const [last] = validValues(history, nowMs);
-      const key = keyOfFolder(folder);
-      if (last?.isDeleted && isWanted(key)) found.push({ key, atMs: last.atMs });
-    }
-  }
-  found.sort((a, b) => b.atMs - a.atMs);
-  const absent: typeof found = [];
-  for (let checked = 0; found.length > 0 && checked < checkedMax && absent.length < listedMax; checked += listedMax) {
-    const part = found.splice(0, listedMax);
-    const responses = await sendAll(
-      access,
-      part.map(({ key }) => get({ key, countOnly: true })),
-    );
-    absent.push(...part.filter((_, at) => responses[at]?.responseRange?.count === 0));
-  }
-  const keys = absent.slice(0, listedMax).map(({ atMs, key }) => ({ key: key.toString('base64url'), atMs }));
-  return { keys, hasMore: found.length + absent.length > keys.length };
 }

@@ -3,7 +3,8 @@
 
 import type { ClusterFacts } from '../common/client/member-facts.ts';
 import type { InstanceState } from '../registry/overview/instance-state.ts';
-import type { ProxyErrors, ServiceRow, Timeline } from '../registry/overview/rows.ts';
+import type { NodeRow, ProxyErrors, ServiceRow, Timeline } from '../registry/overview/rows.ts';
+import type { CheckStatus } from '../registry/records/instances/instance.ts';
 import type { ChainLink } from '../registry/records/instances/verdict.ts';
 import type { JournalEntry } from '../registry/records/journal/journal-entry.ts';
 import type { AppliedRule } from '../registry/records/routing/applied-rule.ts';
@@ -13,19 +14,6 @@ export const pulseMs = 1_500;
 
 /** The header with the secret of a session. Browsers never add it by themselves, and no other origin may set it. */
 export const sessionHeader = 'x-rollcall-session';
-
-export interface NodeRow {
-  readonly name: string;
-  readonly address: string;
-  /** When its lease expired, or 0 if that is no longer known; absent while it is alive. */
-  readonly gone?: number;
-  /** The problems of its definitions; absent if it has none. */
-  readonly rejected?: readonly string[];
-  readonly zone?: string;
-  /** `rack=r1`; absent if it has none. */
-  readonly labels?: readonly string[];
-  readonly isDrained?: true;
-}
 
 /** What the view Nodes reads besides the rows. */
 export interface NodeExtras {
@@ -37,8 +25,10 @@ export interface NodeExtras {
 
 export interface ZoneFacts {
   readonly name: string;
+  /** With those that have failed. */
   readonly nodes: number;
-  /** Instances. */
+  readonly failedNodes: number;
+  /** Instances, with those of failed nodes. */
   readonly answered: number;
   readonly total: number;
 }
@@ -97,6 +87,8 @@ export interface Hello {
   readonly mayWrite: boolean;
   /** Who has signed in; absent without a session. */
   readonly person?: string | undefined;
+  /** The same in every session of one user. Absent for a link, whose name proves nothing. */
+  readonly account?: string | undefined;
   /** The page shows this other datacenter. */
   readonly datacenter?: string | undefined;
   /** ACLs may hide some services or nodes. */
@@ -105,6 +97,8 @@ export interface Hello {
   readonly hasAcls?: boolean;
   /** The most that the client may do with any key. Absent: as `mayWrite` says. */
   readonly keys?: 'none' | 'read' | 'write';
+  /** How the names of the keys that it may write begin; absent or empty if they are not limited to some. */
+  readonly writable?: readonly string[] | undefined;
 }
 
 export interface Home {
@@ -163,6 +157,8 @@ export interface Update {
 
 export interface CheckDetails {
   readonly id: string;
+  readonly name: string;
+  readonly status: CheckStatus;
   readonly notes: string;
   /** As the registry has it: agents publish only one line. Empty while it passes. */
   readonly output: string;
@@ -182,6 +178,8 @@ export interface InstanceDetails {
   readonly since?: number;
   /** All of its node is in maintenance, not only this instance. */
   readonly isNodeInMaintenance: boolean;
+  /** Clients of its service's name get it. */
+  readonly isAvailable: boolean;
   /** Only the split of its service keeps it from clients. */
   readonly isHidden?: true;
   /** Nobody renews its registration, so it can be changed from anywhere. */
@@ -196,8 +194,10 @@ export interface InstanceDetails {
   readonly zone?: string | undefined;
   /** The layout of its key, such as `skydns`, if another system owns it. Nothing can change it. */
   readonly foreignLayout?: string;
-  /** Those that have notes or do not pass, without maintenance. */
+  /** Without maintenance. */
   readonly checks: readonly CheckDetails[];
+  /** The URLs of its HTTP checks. The registry lacks those that may have secrets. */
+  readonly checkUrls: readonly string[];
   readonly chain: readonly ChainLink[];
   /** Who changed it last, and why. */
   readonly lastChange?: JournalEntry;
@@ -206,7 +206,8 @@ export interface InstanceDetails {
 /** Who may still return a drained instance, and for how long clients may use older answers. */
 export interface DrainState {
   readonly confirmed: number;
-  /** Names of DNS responders and proxies. */
+  /** Names of DNS responders and proxies: the first of those that have confirmed it, and the others. */
+  readonly confirmedBy: readonly string[];
   readonly missing: readonly string[];
   readonly ttlSeconds: number;
   /** Their hosts may use the instance too, and are not asked. */
@@ -242,6 +243,8 @@ export interface ServiceDetails {
   readonly label: string;
   readonly name: string;
   readonly total: number;
+  /** How many of them clients get. */
+  readonly available: number;
   /** Worst first; may be fewer than `total`. */
   readonly instances: readonly InstanceDetails[];
   /** Those that disappeared in the last day or belong to failed hosts, latest first. */
@@ -269,4 +272,26 @@ export interface ServiceDetails {
 export interface Past {
   readonly at: number;
   readonly services: readonly ServiceRow[];
+  readonly nodes: readonly NodeRow[];
+}
+
+export interface PastInstanceDetails
+  extends Pick<InstanceDetails, 'id' | 'slot' | 'node' | 'place' | 'problem' | 'tags'> {
+  readonly state: InstanceState | 'errors';
+}
+
+/** One service at such a time. */
+export interface PastDetails {
+  readonly total: number;
+  /** Worst first; may be fewer than `total`. */
+  readonly instances: readonly PastInstanceDetails[];
+}
+
+/** The answer to a search through the whole journal. */
+export interface FoundEvents {
+  /** The latest of those that match, latest first. */
+  readonly entries: readonly JournalEntry[];
+  readonly total: number;
+  /** When the journal begins; absent if it is empty. */
+  readonly startMs?: number | undefined;
 }

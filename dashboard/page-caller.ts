@@ -23,6 +23,8 @@ export interface PageCaller extends KeyAccess, ActionAccess {
   readonly holder: Holder;
   /** Who has signed in. */
   readonly person?: string | undefined;
+  /** See `Hello.account`. */
+  readonly account?: string | undefined;
   /** By the rules of this moment. */
   access(): Access;
   /** Throws an ApiError unless all needs are met. */

@@ -11,6 +11,7 @@ import { appliedRules } from '../registry/catalog/applied-rules.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { InstanceEntry } from '../registry/catalog/selection.ts';
 import { type ExplainedInstance, explain } from '../registry/journal/explanation.ts';
+import { aliasesOf } from '../registry/overview/health.ts';
 import {
   type InstanceState,
   instanceStates,
@@ -19,7 +20,7 @@ import {
   stateOf,
 } from '../registry/overview/instance-state.ts';
 import { errorsOf } from '../registry/overview/service-row.ts';
-import type { Instance } from '../registry/records/instances/instance.ts';
+import { type Instance, placeText } from '../registry/records/instances/instance.ts';
 import { portTexts } from '../registry/records/instances/named-ports.ts';
 import { isMaintenance, nodeMaintenanceId, problemOf, whyStaysOut } from '../registry/records/instances/verdict.ts';
 import { entriesOf } from '../registry/records/intentions/intention-change.ts';
@@ -32,7 +33,7 @@ import type { InstanceAction } from './instance-actions.ts';
 import type { InstanceDetails, ServiceDetails } from './messages.ts';
 
 /** If there are more, the worst are shown. */
-const instancesMax = 200;
+export const instancesMax = 200;
 const goneMax = 50;
 
 export interface DetailsQuestion {
@@ -70,8 +71,9 @@ export function serviceDetails(question: DetailsQuestion): Omit<ServiceDetails, 
     split: catalog.routing.rules.splitOf(label),
     nowMs,
   });
-  if (instances.length + gone.length === 0 && question.vacantName === undefined) return undefined;
-  const name = service?.name ?? gone[0]?.service ?? question.vacantName!;
+  const aliasOf = catalog.routing.aliases.get(label);
+  if (instances.length + gone.length === 0 && (question.vacantName ?? aliasOf) === undefined) return undefined;
+  const name = service?.name ?? gone[0]?.service ?? question.vacantName ?? label;
   const unchecked = new Set(known.filter(isUnchecked).map(({ instance }) => instance));
   const stateIn = ({ instance }: ExplainedInstance): InstanceState =>
     unchecked.has(instance) ? 'unchecked' : stateOf(instance);
@@ -79,16 +81,14 @@ export function serviceDetails(question: DetailsQuestion): Omit<ServiceDetails, 
     errorsOf(explained.instance, troubles) === undefined ? severityOf(stateIn(explained)) : instanceStates.length;
   const worstFirst = instances.toSorted((a, b) => severity(b) - severity(a) || (a.slot < b.slot ? -1 : 1));
   const foreign = foreignLayoutsOf(catalog, known);
-  const aliasOf = catalog.routing.aliases.get(label);
-  const aliases = [...catalog.routing.aliases].flatMap(([alias, target]) =>
-    labelOfService(target) === label ? alias : [],
-  );
+  const aliases = aliasesOf({ catalog }).get(label);
   const rules = appliedRules(catalog.routing.rules, label);
   const [split, intention] = [catalog.routing.rules.splitOf(label), catalog.routing.intentions.byLabel.get(label)];
   return {
     label,
     name,
     total: instances.length,
+    available: instances.filter(({ verdict }) => verdict.isServing).length,
     instances: worstFirst.slice(0, instancesMax).map((explained) => ({
       ...instanceDetails(explained),
       state: stateIn(explained),
@@ -98,7 +98,7 @@ export function serviceDetails(question: DetailsQuestion): Omit<ServiceDetails, 
     })),
     gone: gone.slice(0, goneMax).map(({ end }) => end),
     ...(aliasOf !== undefined && { aliasOf }),
-    ...(aliases.length > 0 && { aliases }),
+    ...(aliases && { aliases }),
     ...(rules.length > 0 && { rules }),
     ...(split.length > 0 && { split }),
     ...(intention && { intention: { mode: intention.mode, allow: entriesOf(intention) } }),
@@ -137,12 +137,13 @@ function foreignLayoutsOf(catalog: Catalog, members: readonly InstanceEntry[]): 
 
 function instanceDetails(explained: ExplainedInstance): Omit<InstanceDetails, 'state' | 'isPermanent'> {
   const { id, slot, node, instance, verdict, sinceMs: since, lastChange } = explained;
-  const { address, port, meta, tags, weight, priority } = instance;
+  const { meta, tags, weight, priority } = instance;
   return {
     id,
     slot,
     node,
-    place: port === 0 ? address : formatHostPort({ host: address, port }),
+    place: placeText(instance),
+    isAvailable: verdict.isServing,
     ...(instance.ports === undefined ? {} : { ports: portTexts(instance) }),
     ...(since === undefined ? {} : { since }),
     isNodeInMaintenance: instance.checks.some((check) => check.id === nodeMaintenanceId && check.status !== 'passing'),
@@ -155,11 +156,27 @@ function instanceDetails(explained: ExplainedInstance): Omit<InstanceDetails, 's
     zone: instance.zone,
     origin: instance.origin,
     checks: instance.checks
-      .filter((check) => !isMaintenance(check) && (check.notes || check.status !== 'passing'))
-      .map(({ id, notes = '', status, output }) => ({ id, notes, output: status === 'passing' ? '' : output })),
+      .filter((check) => !isMaintenance(check))
+      .map(({ id, name = id, notes = '', status, output }) => ({
+        id,
+        name,
+        status,
+        notes,
+        output: status === 'passing' ? '' : output,
+      })),
+    checkUrls: checkUrlsOf(instance),
     chain: verdict.chain,
     ...(lastChange === undefined ? {} : { lastChange }),
   };
+}
+
+/** Agents publish the checks without secrets, for the keeper. */
+function checkUrlsOf({ address, holdChecks = [] }: Instance): string[] {
+  return holdChecks.flatMap((check) => {
+    if (check.kind !== 'http') return [];
+    const place = formatHostPort({ host: check.isLocal ? 'localhost' : address, port: check.port });
+    return `${check.serverName === undefined ? 'http' : 'https'}://${place}${check.path}`;
+  });
 }
 
 /**

@@ -7,6 +7,7 @@ import { isServing } from '../registry/records/instances/instance.ts';
 import { tierName } from '../registry/records/routing/nearest-tier.ts';
 import { everyService } from '../registry/records/routing/routing-keys.ts';
 import { policyText } from '../registry/records/routing/service-policy.ts';
+import { isHiddenBy } from '../registry/records/routing/split.ts';
 import type { Resolver } from '../registry/resolve/resolver.ts';
 import { asAnswered, withSplit } from '../registry/resolve/selector.ts';
 import type { DatacenterFacts, MovedService, SiteFacts, ZoneFacts } from './messages.ts';
@@ -36,19 +37,21 @@ export function siteFacts(catalog: Catalog, resolver: Resolver | undefined, nowM
 }
 
 function zoneFacts(catalog: Catalog): ZoneFacts[] {
-  const zones = new Map<string, { name: string; nodes: number; answered: number; total: number }>();
+  const zones = new Map<string, { -readonly [Field in keyof ZoneFacts]: ZoneFacts[Field] }>();
   const of = (zone: string) => {
     const name = zone.toLowerCase();
-    if (!zones.has(name)) zones.set(name, { name, nodes: 0, answered: 0, total: 0 });
-    return zones.get(name)!;
+    return zones.getOrInsertComputed(name, () => ({ name, nodes: 0, failedNodes: 0, answered: 0, total: 0 }));
   };
-  for (const { zone } of catalog.nodes()) if (zone !== undefined) of(zone).nodes++;
+  for (const { zone } of [...catalog.nodes(), ...catalog.failed.nodes()]) if (zone !== undefined) of(zone).nodes++;
+  for (const { zone } of catalog.failed.nodes()) if (zone !== undefined) of(zone).failedNodes++;
+  for (const { instance } of catalog.failed.instances()) if (instance.zone !== undefined) of(instance.zone).total++;
   for (const service of catalog.services()) {
+    const split = catalog.routing.rules.splitOf(service.label);
     for (const { instance } of asAnswered(service, catalog).members()) {
       if (instance.zone === undefined) continue;
       const counts = of(instance.zone);
       counts.total++;
-      if (isServing(instance)) counts.answered++;
+      if (isServing(instance) && !isHiddenBy(split, instance)) counts.answered++;
     }
   }
   return [...zones.values()].sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, rowsMax);

@@ -44,6 +44,8 @@ export interface Rules {
   decide(need: Need): Pick<Decision, 'isAllowed'>;
   /** Whether a reader of that catalog gets all services and nodes. */
   showsAll(datacenter?: string): boolean;
+  /** For people: the names and prefixes of the keys that some rule lets it write. None if a rule has all. */
+  writableKeys?(): readonly string[];
 }
 
 export interface Decision {
@@ -123,6 +125,11 @@ export class Rights implements Rules {
   showsAll(datacenter?: string): boolean {
     const { readsAllNodes, readsAllServices } = this.#in(datacenter);
     return readsAllServices && readsAllNodes;
+  }
+
+  writableKeys(): readonly string[] {
+    const labels = grantsIn(this.#kinds.get('key')).flatMap(({ label, level }) => (level === 'write' ? label : []));
+    return labels.includes('') ? [] : labels.sort();
   }
 
   #in(datacenter: string | undefined): Rights {

@@ -2,7 +2,7 @@
 // clocks of agents, and names that this host cannot resolve. Pure.
 
 import { guardAdvice } from '../../network/intentions/refusals.ts';
-import { givenNameOf, type Instance } from '../../registry/records/instances/instance.ts';
+import { givenNameOf, type Instance, placeText } from '../../registry/records/instances/instance.ts';
 import { keeperRecord } from '../../registry/records/keeper/keeper-keys.ts';
 import { labelOfService, quoted } from '../../registry/records/names/dns-label.ts';
 import { deniedServices, type Node } from '../../registry/records/nodes/node.ts';
@@ -14,7 +14,6 @@ import {
 } from '../../registry/records/nodes/problem-list.ts';
 import { type PortProbes, refusalAdvice, refusalText } from '../explain/port-probes.ts';
 import type { UnreadableInstance } from '../reads/registry-read.ts';
-import { placeOf } from '../service/place.ts';
 import { type Finding, ok, problem, shortened, warning } from './finding.ts';
 
 const futureToleranceMs = 5_000;
@@ -45,7 +44,7 @@ export function portFindings({ probed, skipped }: PortProbes): Finding[] {
   const findings = silent.map((probe) => {
     const { instance } = probe;
     const { id, node, service } = instance;
-    const place = `${service}/${id} at ${placeOf(instance)}${node === '' ? '' : ` on ${node}`}`;
+    const place = `${service}/${id} at ${placeText(instance)}${node === '' ? '' : ` on ${node}`}`;
     const text = `${place} is available, but ${refusalText(probe)}`;
     return problem('ports', text, refusalAdvice(probe));
   });

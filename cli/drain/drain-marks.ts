@@ -11,7 +11,8 @@ import {
   drainedPrefix,
   drainedTtlSeconds,
   drainRecords,
-  formatDrainedMark,
+  type NewMark,
+  nextMark,
   nodeDrainRecords,
   parseMark,
 } from '../../registry/records/drains/drained-instances.ts';
@@ -30,12 +31,10 @@ const attemptsMax = 5;
 /** Instead of the instance, an undo may know only its key. */
 export type Marked = Pick<Instance, 'service' | 'slot'> | Instance;
 
-export interface MarkChange {
+export interface MarkChange extends Pick<NewMark, 'isOfNode'> {
   readonly isDrained: boolean;
   /** For the journal. */
   readonly command: string;
-  /** Set for the drain of a node: whether a mark that exists is a part of that drain already. */
-  readonly isOfNode?: ((mark: DrainMark) => boolean) | undefined;
 }
 
 /** Sets the marks, or takes them back. Resolves with the revision from which on they are set. */
@@ -55,11 +54,8 @@ export async function markDrained(
   const keyOf = ({ service, slot }: Marked): string => drainedKey(service, slot);
   const operationOf = (instance: Marked, before: DrainMark | undefined): RequestOp => {
     if (!isDrained) return remove(keyOf(instance));
-    // The drain of a single instance outlasts that of its node. It is written again only to be confirmed.
-    const isSingle = isOfNode === undefined || (before !== undefined && !isOfNode(before));
-    const sinceMs = (isSingle && drainRecords.parse(before?.value).since) || nowMs;
     const identity = 'id' in instance ? instance : undefined;
-    return put(keyOf(instance), formatDrainedMark(sinceMs, spreadMs, identity, isSingle ? 'instance' : 'node'), lease);
+    return put(keyOf(instance), nextMark(identity, before, { isOfNode, nowMs, spreadMs }), lease);
   };
   const exhausted = (): Error => failure('others keep changing the drains of these instances; try again');
   for (let start = 0; start < instances.length; start += marksPerCall) {

@@ -12,6 +12,7 @@ import {
   formatDrainedMark,
   marksToUndo,
   processOf,
+  runsOn,
   withoutTwins,
 } from '../../registry/records/drains/drained-instances.ts';
 import { type Instance, isServing } from '../../registry/records/instances/instance.ts';
@@ -90,7 +91,7 @@ export const nodeDrain = defineVerb({
   async run({ args, values, session }) {
     const [node, ...more] = args;
     if (!node || more.length > 0) throw usageError('node drain needs one argument, the name of the node');
-    const isThere = (it: Instance): boolean => it.node === node || it.sourceNode?.toLowerCase() === node.toLowerCase();
+    const isThere = (it: Instance): boolean => runsOn(it, node);
     const instancesThere = async (): Promise<readonly Instance[]> =>
       withoutTwins((await surveyNode(session, node)).instances.map(({ instance }) => instance).filter(isThere));
     const before = await instancesThere();

@@ -5,6 +5,7 @@ import { printableLine } from '../../common/printable-text.ts';
 import type { ExplainedInstance, Explanation } from '../../registry/journal/explanation.ts';
 import { tagTexts } from '../../registry/records/instances/checked-tags.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
+import { placeText } from '../../registry/records/instances/instance.ts';
 import { type ChainLink, linkNames, linkText } from '../../registry/records/instances/verdict.ts';
 import { isLost, type JournalEntry } from '../../registry/records/journal/journal-entry.ts';
 import { isSyncNode } from '../../registry/records/names/node-name.ts';
@@ -13,7 +14,6 @@ import { columns } from '../format/columns.ts';
 import { ageText, timeText } from '../format/wall-time.ts';
 import { troubleAdvice, troubledName, troubleText } from '../reads/trouble-text.ts';
 import { entryHeader, entryRow } from '../service/entry-text.ts';
-import { placeOf } from '../service/place.ts';
 import { type ProbedInstance, refusalAdvice, refusalText } from './port-probes.ts';
 
 /** The record of the instance has the whole output. */
@@ -64,7 +64,7 @@ function instanceText(explained: ExplainedInstance, { nowMs, refusing, troubles 
   const { hiddenBy, instance, node, verdict, lastChange, sinceMs } = explained;
   const { chain, isServing } = verdict;
   const origin = instance.origin === undefined ? '' : `, from ${instance.origin}`;
-  const place = printableLine(`${instance.id} at ${placeOf(instance)} on ${node}${origin}`);
+  const place = printableLine(`${instance.id} at ${placeText(instance)} on ${node}${origin}`);
   const lines = [`${place}: ${isServing ? 'available' : 'NOT AVAILABLE'}${sinceText(sinceMs, nowMs)}`];
   if (chain.every(({ state }) => state === 'ok')) lines.push(`  ${allOkText(instance)}`);
   else if (hiddenBy !== undefined && chain.every(({ state }) => state !== 'warning')) {

@@ -1,11 +1,11 @@
 // Sets the mode `enforce`, after checking that it cuts nobody, and tests it (network/intentions/DESIGN.md, rule 13).
 
 import { sleep } from '../../common/runtime/wait.ts';
+import { placeText } from '../../registry/records/instances/instance.ts';
 import { deniedKeptMs } from '../../registry/records/intentions/guard-records.ts';
 import { failure } from '../exit-error.ts';
 import { firstLines } from '../format/first-lines.ts';
 import { timeText } from '../format/wall-time.ts';
-import { placeOf } from '../service/place.ts';
 import type { Session } from '../session.ts';
 import { awaitConfirmations, confirmChange, type Wait } from './confirmation.ts';
 import { limitNotes, obstacleNotes } from './entry-notes.ts';
@@ -37,8 +37,8 @@ export async function enforce(session: Session, wait: Wait, isForced: boolean): 
 export async function tryAsStranger(session: Session, facts: Facts): Promise<Record<'open' | 'unsure', string[]>> {
   const trials = await tryInstances(session, facts, 'refused');
   return {
-    open: trials.filter(differs).map((it) => `this machine is not allowed, but gets into ${it.id} at ${placeOf(it)}`),
-    unsure: trials.flatMap((it) => (it.untested ? `${placeOf(it)} was not tested: ${it.untested}` : [])),
+    open: trials.filter(differs).map((it) => `this machine is not allowed, but gets into ${it.id} at ${placeText(it)}`),
+    unsure: trials.flatMap((it) => (it.untested ? `${placeText(it)} was not tested: ${it.untested}` : [])),
   };
 }
 
@@ -59,7 +59,7 @@ async function storeMode(session: Session, wait: Wait, isForced: boolean) {
   const unguarded = standing.instances.filter((it) => !isProtected(standing, it));
   const effects = unguarded.map((it) => {
     const effect = it.isGuarded ? 'still get' : 'now skip';
-    return `readers ${effect} ${it.id} at ${placeOf(it)}, which is not guarded (${unguardedCause(standing, it)})`;
+    return `readers ${effect} ${it.id} at ${placeText(it)}, which is not guarded (${unguardedCause(standing, it)})`;
   });
   return { change, warnings: [...unseen, ...cutTexts(standing, 'this cuts'), ...firstLines(effects)] };
 }

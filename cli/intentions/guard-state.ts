@@ -5,9 +5,9 @@ import { shellWord } from '../../common/shell-word.ts';
 import { guardAdvice, type ReviewedIntention } from '../../network/intentions/refusals.ts';
 import { type GuardRecords, noReport, viaOf } from '../../network/intentions/review.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
+import { placeText } from '../../registry/records/instances/instance.ts';
 import type { Confirmation, GuardReport } from '../../registry/records/intentions/guard-records.ts';
 import { isSyncNode } from '../../registry/records/names/node-name.ts';
-import { placeOf } from '../service/place.ts';
 
 type Subject = Pick<ReviewedIntention, 'records' | 'service'>;
 
@@ -64,7 +64,7 @@ export function unguardedTexts(subject: Subject, instances: readonly Instance[])
   const named = new Set(unguarded.map(({ node }) => node));
   const others = [...subject.records.reports.keys()].filter((node) => !named.has(node));
   return [
-    ...unguarded.map((it) => `${it.id} at ${placeOf(it)} is not guarded (${unguardedCause(subject, it)})`),
+    ...unguarded.map((it) => `${it.id} at ${placeText(it)} is not guarded (${unguardedCause(subject, it)})`),
     ...others.flatMap((node) => confirmationOn(subject, node)?.gaps.map((gap) => `${node}: ${gap}`) ?? []),
   ];
 }

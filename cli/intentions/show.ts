@@ -2,11 +2,11 @@
 
 import { printableLine } from '../../common/printable-text.ts';
 import { viaOf } from '../../network/intentions/review.ts';
+import { placeText } from '../../registry/records/instances/instance.ts';
 import type { DeclaredCaller } from '../../registry/records/intentions/guard-records.ts';
 import { columns, listed } from '../format/columns.ts';
 import { ageText } from '../format/wall-time.ts';
 import { warnOfAlias } from '../reads/routing-read.ts';
-import { placeOf } from '../service/place.ts';
 import { defineVerb, noOptions } from '../verb.ts';
 import { limitNotes, obstacleNotes, unfilteredNotes } from './entry-notes.ts';
 import { guardOf, isProtected } from './guard-state.ts';
@@ -80,7 +80,7 @@ function textOf(
   const header = ['INSTANCE', 'ADDRESS', 'NODE', 'GUARD', ...(hasVia ? ['CALLS VIA'] : [])];
   const guards = instances.map((it) => [
     it.id,
-    placeOf(it),
+    placeText(it),
     it.node,
     it.isGuarded ? it.guard : unguarded(it.isSkipped),
     ...(hasVia ? [(it.guard !== 'open' && it.callsVia?.join(', ')) || 'any interface'] : []),

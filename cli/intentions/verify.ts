@@ -1,11 +1,11 @@
 // `intention verify`: prints what the instances of a service do with a connection from this machine and user.
 
 import { viaOf } from '../../network/intentions/review.ts';
+import { placeText } from '../../registry/records/instances/instance.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { ExitError, exitCodes, failure } from '../exit-error.ts';
 import { listed } from '../format/columns.ts';
 import { followAlias } from '../reads/routing-read.ts';
-import { placeOf } from '../service/place.ts';
 import { printService } from '../service-output.ts';
 import { defineVerb, noOptions } from '../verb.ts';
 import { limitNotes } from './entry-notes.ts';
@@ -35,7 +35,7 @@ export const intentionVerify = defineVerb({
     }
     const rows = trials.map((it) => {
       const result = it.untested ? `not tested: ${it.untested}` : differs(it) ? 'DIFFERS' : 'ok';
-      return [it.id, placeOf(it), it.expected ?? '-', it.observed ?? '-', result];
+      return [it.id, placeText(it), it.expected ?? '-', it.observed ?? '-', result];
     });
     const header = ['INSTANCE', 'ADDRESS', 'EXPECTED', 'OBSERVED', 'RESULT'];
     printService(session, { header, rows, json: { service, mode, trials, notes } });

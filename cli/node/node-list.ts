@@ -2,9 +2,11 @@
 
 import { nearestNames } from '../../common/config/nearest.ts';
 import { printableLine } from '../../common/printable-text.ts';
-import { isServing } from '../../registry/records/instances/instance.ts';
+import { type Instance, isServing } from '../../registry/records/instances/instance.ts';
 import { failedTtlSeconds } from '../../registry/records/leases/failed-records.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { labelTexts } from '../../registry/records/nodes/node.ts';
+import { isHiddenBy } from '../../registry/records/routing/split.ts';
 import { failure } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
 import { readJournalIfPossible } from '../reads/journal-read.ts';
@@ -62,7 +64,10 @@ async function readOverview(session: Session, shown = '') {
   const survey = await surveyNode(session, shown);
   const instances = survey.instances.map(({ instance }) => instance);
   const entries = await readJournalIfPossible(session, session.clock.wallMs() - failedTtlSeconds * 1_000);
-  return { instances, nodes: await readNodes(session, { instances, counted: survey.counted, entries }) };
+  const { rules } = survey.catalog.routing;
+  const isHidden = (instance: Instance): boolean =>
+    isHiddenBy(rules.splitOf(labelOfService(instance.service)), instance);
+  return { instances, nodes: await readNodes(session, { instances, counted: survey.counted, entries, isHidden }) };
 }
 
 function hasLabel({ labels = {} }: ListedNode, wanted: string): boolean {

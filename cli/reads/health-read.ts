@@ -23,7 +23,7 @@ import { callersOfVacant } from '../../registry/usage/vacant-services.ts';
 import type { Session } from '../session.ts';
 import { withOtherLayouts } from './all-layouts.ts';
 import { readJournalIfPossible } from './journal-read.ts';
-import { type RegistryContent, readRegistry } from './registry-read.ts';
+import { type CatalogExtras, type RegistryContent, readRegistry } from './registry-read.ts';
 import { type CountedService, type Survey, surveyRegistry } from './registry-survey.ts';
 import { type JudgedService, judgedRow, wellService } from './service-rows.ts';
 import { readAllTroubles, readUsageIfAllowed, troublesAmong } from './usage-read.ts';
@@ -51,14 +51,19 @@ export interface HealthOptions {
   readonly isWhole?: boolean;
 }
 
+/** What a catalog needs for the health of services, besides their instances. */
+export function healthExtras(session: Session): CatalogExtras {
+  return {
+    prefixes: [nodeRecords.prefix, failedNodeRecords.prefix, failedPrefix()],
+    layouts: foreignLayoutsOf(session.global),
+  };
+}
+
 export async function readHealth(session: Session, { isLocal = false, isWhole }: HealthOptions = {}): Promise<Health> {
   const nowMs = session.clock.wallMs();
   // A cluster that does not answer must end the command, so these optional reads never come first.
   let past: ReturnType<typeof readPast> | undefined;
-  const extras = {
-    prefixes: [nodeRecords.prefix, failedNodeRecords.prefix, failedPrefix()],
-    layouts: foreignLayoutsOf(session.global),
-  };
+  const extras = healthExtras(session);
   const wanted = async (catalog: Catalog) => {
     past = readPast(session, isLocal);
     const { history, reported } = await past;

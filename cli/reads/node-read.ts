@@ -22,7 +22,7 @@ export function recordedLeases(session: Session): Promise<readonly LeaseRecord[]
 /** `instances` and `counted` have all services. `entries`: the journal of the last day. */
 export async function readNodes(
   session: Session,
-  facts: Pick<NodeFacts, 'counted' | 'entries' | 'instances'>,
+  facts: Pick<NodeFacts, 'counted' | 'entries' | 'instances' | 'isHidden'>,
 ): Promise<ListedNode[]> {
   const nodes = await recordedNodes(session);
   const leases = await recordedLeases(session);

@@ -43,6 +43,8 @@ export interface NodeFacts {
   readonly nodes: readonly Node[];
   readonly leases: readonly LeaseRecord[];
   readonly instances: readonly Instance[];
+  /** Whether the split of its service gives it a share of zero. Default: none has. */
+  readonly isHidden?: (instance: Instance) => boolean;
   /** Services that are not among the instances. All of theirs are available. */
   readonly counted?: readonly { readonly nodes: readonly string[] }[];
   /** The recent journal. */
@@ -85,7 +87,7 @@ export function nodeRows(facts: NodeFacts): ListedNode[] {
   for (const service of facts.counted ?? []) for (const name of service.nodes) count(name, true);
   for (const instance of instances) {
     const name = nodeNameOf(instance);
-    count(name, isServing(instance));
+    count(name, isServing(instance) && !facts.isHidden?.(instance));
     if (!isServing(instance) && !problems.has(name)) problems.set(name, problemText(instance));
   }
   const names = new Set([...known.keys(), ...counts.keys(), ...ends.keys(), ...failures.keys(), ...drained, ...syncs]);

@@ -1,13 +1,14 @@
 // `service list`: all services with the number of passing instances and the worst problem, now or
 // at a time that the journal covers.
 
-import { goneForMs } from '../../registry/journal/explanation.ts';
-import { rowsAt } from '../../registry/overview/past.ts';
+import { registryAt } from '../../registry/overview/past.ts';
+import { failedTtlSeconds } from '../../registry/records/leases/failed-records.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
-import { readAllLayouts } from '../reads/all-layouts.ts';
-import { type Health, readHealth } from '../reads/health-read.ts';
+import { withOtherLayouts } from '../reads/all-layouts.ts';
+import { type Health, healthExtras, readHealth } from '../reads/health-read.ts';
 import { journalStart, readJournal } from '../reads/journal-read.ts';
+import { readRegistry } from '../reads/registry-read.ts';
 import { judgedRow } from '../reads/service-rows.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
@@ -42,13 +43,13 @@ export const serviceList = defineVerb({
 });
 
 async function pastHealth(session: Session, atMs: number): Promise<Pick<Health, 'services' | 'unreadable'>> {
-  const { instances, unreadable } = await readAllLayouts(session);
+  const own = await readRegistry(session, undefined, healthExtras(session));
+  const { unreadable } = await withOtherLayouts(session, own);
   const startMs = await journalStart(session);
   if (startMs === undefined || startMs > atMs) {
     const start = startMs === undefined ? 'it is empty' : `it begins at ${timeText(startMs)}`;
     throw new ExitError(exitCodes.error, `the journal does not cover ${timeText(atMs)}: ${start}`);
   }
-  const entries = await readJournal(session, atMs - goneForMs);
-  const present = instances.map(({ instance }) => instance);
-  return { services: rowsAt(entries, present, atMs).map((row) => judgedRow(row)), unreadable };
+  const entries = await readJournal(session, atMs - failedTtlSeconds * 1_000);
+  return { services: registryAt(own.catalog, entries, atMs).services.map(({ row }) => judgedRow(row)), unreadable };
 }

@@ -18,7 +18,7 @@ import { Task } from '../../common/runtime/tasks/task.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import { DeleteRangeRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
 import { leaseTtl } from '../../registry/catalog/registry-options.ts';
-import { formatInstance, type Instance } from '../../registry/records/instances/instance.ts';
+import { formatInstance, type Instance, placeText } from '../../registry/records/instances/instance.ts';
 import { registrationProblem } from '../../registry/records/instances/instance-value.ts';
 import { locality } from '../../registry/records/instances/locality.ts';
 import { storedProtocol } from '../../registry/records/instances/named-ports.ts';
@@ -33,7 +33,6 @@ import { hex16, parseInt64 } from '../format/go-number.ts';
 import { serviceNameOf, usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, listFlag, textFlag } from '../verb.ts';
-import { placeOf } from './place.ts';
 
 const section = 'Flags';
 
@@ -159,7 +158,7 @@ function instanceOf(
 }
 
 function describe({ service, id, address, port }: Instance): string {
-  return `${service}/${id} at ${placeOf({ address, port })}`;
+  return `${service}/${id} at ${placeText({ address, port })}`;
 }
 
 async function putInstance(session: Session, instance: Instance, lease: bigint): Promise<void> {

@@ -2,6 +2,7 @@
 // the resolver that DNS and the proxy ask.
 
 import { printableLine } from '../../common/printable-text.ts';
+import { placeText } from '../../registry/records/instances/instance.ts';
 import { routingPrefix } from '../../registry/records/routing/routing-keys.ts';
 import { selectorOf } from '../../registry/resolve/name-selector.ts';
 import { type Known, obstacleText, type Query, type Unavailable } from '../../registry/resolve/resolution.ts';
@@ -13,7 +14,6 @@ import { clientNameOf, oneNameOf, usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { withResolver } from '../sites/command-resolver.ts';
 import { defineVerb, flag, type Invocation, textFlag } from '../verb.ts';
-import { placeOf } from './place.ts';
 import { watchResolved } from './resolve-watch.ts';
 
 export const serviceResolve = defineVerb({
@@ -65,7 +65,7 @@ export const serviceResolve = defineVerb({
             : await serviceHint(session, service);
       throw new ExitError(exitCodes.error, `service "${service}" has no available instance${having}${outside}${end}`);
     }
-    const addresses = tier.selection.serving.map(({ instance }) => placeOf(instance));
+    const addresses = tier.selection.serving.map(({ instance }) => placeText(instance));
     if (session.printer.format === 'json') session.out.write(`${JSON.stringify(addresses)}\n`);
     else session.out.write(addresses.map((address) => `${printableLine(address)}\n`).join(''));
     return 0;

@@ -1,6 +1,7 @@
 // `service show`: all instances of one service with all their details, including unreadable ones.
 
 import type { Instance } from '../../registry/records/instances/instance.ts';
+import { placeText } from '../../registry/records/instances/instance.ts';
 import { portTexts, protocolOf } from '../../registry/records/instances/named-ports.ts';
 import { problemOf, verdictOf } from '../../registry/records/instances/verdict.ts';
 import { reportedKey } from '../../registry/records/reports/proxy-reports.ts';
@@ -15,7 +16,6 @@ import { readTroubles } from '../reads/usage-read.ts';
 import { serviceNameOf } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import { defineVerb, noOptions } from '../verb.ts';
-import { placeOf } from './place.ts';
 
 /** `critical (unchecked)`: it was never checked, so it has not failed. */
 function statusText({ status, hold }: Instance, isUnchecked: boolean): string {
@@ -48,7 +48,7 @@ export const serviceShow = defineVerb({
     const ifPorts = (cell: string): readonly string[] => (hasPorts ? [cell] : []);
     const readable = instances.map(({ instance, lease, isUnchecked }) => [
       instance.id,
-      placeOf(instance),
+      placeText(instance),
       statusText(instance, isUnchecked),
       timeText(instance.since),
       instance.tags.join(',') || '-',

@@ -4,7 +4,7 @@ import { isLasting } from '../../common/client/stream-errors.ts';
 import { printableLine } from '../../common/printable-text.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { sleep } from '../../common/runtime/wait.ts';
-import { type Instance, isServing } from '../../registry/records/instances/instance.ts';
+import { type Instance, isServing, placeText } from '../../registry/records/instances/instance.ts';
 import { portViews } from '../../registry/records/instances/port-views.ts';
 import { problemOf, verdictOf } from '../../registry/records/instances/verdict.ts';
 import { dnsLabel, instanceLabel } from '../../registry/records/names/dns-label.ts';
@@ -18,7 +18,6 @@ import { readAliases } from '../reads/routing-read.ts';
 import { usageError, wrongUsage } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, durationFlag, textFlag } from '../verb.ts';
-import { placeOf } from './place.ts';
 
 const section = 'Flags';
 /** The pause between two reads doubles from the first to the second. */
@@ -46,9 +45,11 @@ export const serviceWait = defineVerb({
     const { answered, instances, name, shutOut } = await awaited(session, { readName, count, timeoutMs: timeout });
     const { id, service, tag = '' } = name;
     if (answered.length >= count) {
-      const lines = answered.map((each) => `${printableLine(`available ${service}/${each.id} at ${placeOf(each)}`)}\n`);
+      const lines = answered.map(
+        (each) => `${printableLine(`available ${service}/${each.id} at ${placeText(each)}`)}\n`,
+      );
       session.out.write(
-        session.printer.format === 'json' ? `${JSON.stringify(answered.map(placeOf))}\n` : lines.join(''),
+        session.printer.format === 'json' ? `${JSON.stringify(answered.map(placeText))}\n` : lines.join(''),
       );
       return 0;
     }

@@ -22,6 +22,8 @@ export interface UsageLimits {
 }
 
 export interface CallerRow {
+  /** The alias by which it asks for the service. */
+  readonly alias?: string | undefined;
   readonly host: string;
   /** Any of them may be the caller, or none. */
   readonly hostServices: Listed<string>;
@@ -75,8 +77,10 @@ export interface ServiceTraffic {
 export interface NameNode {
   readonly id: string;
   /** `missing`: asked for, but not registered. `remote`: in another datacenter. `source`: a network, an address or a program. */
-  readonly kind: 'service' | 'missing' | 'remote' | 'source';
+  readonly kind: 'service' | 'missing' | 'remote' | 'source' | 'alias';
   readonly name: string;
+  /** For an alias: the name of its service. */
+  readonly target?: string;
   /** For a missing name: the nearest one that exists. */
   readonly nearest?: string | undefined;
   readonly datacenter?: string | undefined;

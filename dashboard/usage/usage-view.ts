@@ -58,6 +58,7 @@ export class UsageView {
     const graph = yield* UseGraph.build({
       records: usage.records,
       services,
+      aliases: catalog.routing.aliases,
       servicesOn,
       missing: missing.first,
       judged,

@@ -6,10 +6,13 @@
 //
 //     web -calls-> api -runs-> [2 hosts: api, worker] -asks-> db
 //               worker -runs-^
+//
+// A use by an alias counts for the service. The alias has such an arrow too, which only its own view shows.
 
 import type { Steps } from '../../common/runtime/tasks/steps.ts';
 import { labelOfService, nameMark } from '../../registry/records/names/dns-label.ts';
 import type { Use } from '../../registry/records/reports/usage-record.ts';
+import type { Aliases } from '../../registry/records/routing/service-alias.ts';
 import type { MissingName } from '../../registry/usage/callers.ts';
 import type { HostReport } from '../../registry/usage/cluster-usage.ts';
 import {
@@ -32,6 +35,7 @@ export interface UseGraphFacts {
   readonly records: readonly HostReport[];
   /** The names of the registered services, by their labels. */
   readonly services: ReadonlyMap<string, string>;
+  readonly aliases?: Aliases;
   /** Sorted names. */
   readonly servicesOn: (node: string) => readonly string[];
   /** The missing names to show. */
@@ -63,8 +67,9 @@ export class UseGraph {
   readonly judged: UseGraphFacts['judged'];
   #edgeCount = 0;
 
-  private constructor({ judged, missing, services }: UseGraphFacts) {
+  private constructor({ aliases = new Map(), judged, missing, services }: UseGraphFacts) {
     this.judged = judged;
+    for (const [id, target] of aliases) this.#nodes.set(id, { id, kind: 'alias', name: id, target });
     for (const [id, name] of services) this.#nodes.set(id, { id, kind: 'service', name });
     this.missing = missing.map(({ datacenter, name, nearest, service, tag }) => {
       const id = idOf({ name: service, tag, datacenter });
@@ -113,13 +118,15 @@ export class UseGraph {
       const used = new Set<string>();
       for (const { isCurrent, missing, uses } of records) {
         for (const [index, use] of [...uses, ...missing].entries()) {
-          const to = this.#targetOf(use, index >= uses.length);
-          if (to === undefined) continue;
-          used.add(to);
-          const edge = use.caller
-            ? this.#callOf(use.caller.service, to)
-            : this.#known(asks, to, { from: id, to, kind: 'asks' });
-          if (edge !== undefined && isCurrent && use.isOngoing) edge.isInUse = true;
+          const target = this.#targetOf(use, index >= uses.length);
+          for (const to of use.alias !== undefined && this.#nodes.has(use.alias) ? [target, use.alias] : [target]) {
+            if (to === undefined) continue;
+            used.add(to);
+            const edge = use.caller
+              ? this.#callOf(use.caller.service, to)
+              : this.#known(asks, to, { from: id, to, kind: 'asks' });
+            if (edge !== undefined && isCurrent && use.isOngoing) edge.isInUse = true;
+          }
         }
       }
       for (const to of used) this.#users.set(to, (this.#users.get(to) ?? 0) + 1);
@@ -168,8 +175,8 @@ export class UseGraph {
   #add(edge: Edge): Edge | undefined {
     if (this.#edgeCount >= edgesMax) return undefined;
     this.#edgeCount++;
-    if (this.#outgoing.get(edge.from)?.push(edge) === undefined) this.#outgoing.set(edge.from, [edge]);
-    if (this.#incoming.get(edge.to)?.push(edge) === undefined) this.#incoming.set(edge.to, [edge]);
+    if (this.node(edge.to)?.kind !== 'alias') this.#outgoing.getOrInsert(edge.from, []).push(edge);
+    this.#incoming.getOrInsert(edge.to, []).push(edge);
     return edge;
   }
 

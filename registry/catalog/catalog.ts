@@ -7,7 +7,7 @@ import { type Event, EventEventType, type KeyValue } from '../../common/wire/api
 import { defaultPrefix } from '../records/declaration.ts';
 import { DrainMarks } from '../records/drains/drain-marks.ts';
 import type { Instance } from '../records/instances/instance.ts';
-import type { KeyLayout, Reading } from '../records/layouts/key-layout.ts';
+import { instanceKey, type KeyLayout, type Reading } from '../records/layouts/key-layout.ts';
 import { dnsLabel, serviceOctetsMax } from '../records/names/dns-label.ts';
 import { everyService } from '../records/routing/routing-keys.ts';
 import { readCopiedNode } from '../records/sync/copied-nodes.ts';
@@ -111,6 +111,16 @@ export class Catalog implements Versioned {
 
   *instances(): Generator<Instance> {
     for (const entry of this.services()) for (const { instance } of entry.whole().members()) yield instance;
+  }
+
+  /** One of `instances`, as it would be if its node were not drained. */
+  withoutNodeDrain(instance: Instance): Instance {
+    if (!instance.isNodeDrained) return instance;
+    const key = Buffer.from(instanceKey(instance.service, instance.slot, this.#own?.prefix)).toString('latin1');
+    const registered = this.#entries.registered(key);
+    return registered === undefined
+      ? instance
+      : this.routing.intentions.applyTo(this.drains.applyOwnTo(key, registered));
   }
 
   /** The records of the instances that Consul's clients see on this node. */

@@ -1,7 +1,6 @@
 // Writes and deletes one key for the dashboard, if it still has the revision that the person saw. An
 // entry of Consul's KV changes as by `?cas`: its flags and its lock stay. A plain key keeps its lease.
 
-import { posix } from 'node:path';
 import type { KeyValue, RequestOp } from '../../common/wire/api/generated/messages.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { isUnchanged, put, putWith, remove } from '../../common/wire/api/txn.ts';
@@ -12,9 +11,7 @@ import { commitKeeping, isRefusedWrite } from './keep-values.ts';
 import { contentOf, type KeyAccess } from './key-access.ts';
 import { recordOperations } from './key-edits.ts';
 import { storedAt, valueAt } from './key-history.ts';
-import { type ChangeOutcome, entryBytesMax, type KeyEdit } from './key-messages.ts';
-
-const nameBytesMax = 1_024;
+import { type ChangeOutcome, entryBytesMax, type KeyEdit, newNameProblem } from './key-messages.ts';
 
 export type KeyAction =
   /** `flags` replace those of an entry. A plain key has none. */
@@ -73,12 +70,8 @@ function refuseUnfit({ key, revision }: KeyChange, value: Buffer): void {
   if (name !== undefined && value.length > entryBytesMax) {
     refuse(`a value in Consul's KV has at most ${entryBytesMax} bytes, and this one has ${value.length}`);
   }
-  if (revision !== 0) return;
-  if ((name ?? key).length > nameBytesMax) refuse(`the name of a new key has at most ${nameBytesMax} bytes`);
-  // Consul redirects such a path to another key.
-  if (name !== undefined && posix.normalize(`/${name}`) !== `/${name}`) {
-    refuse(`Consul's clients cannot read a key that begins with a slash, or has "//", "." or ".." as a part`);
-  }
+  const problem = revision === 0 ? newNameProblem(name ?? key.toString('latin1'), name !== undefined) : undefined;
+  if (problem !== undefined) refuse(problem);
 }
 
 /** Undefined for a deletion. `flags` are those of the key, if it exists. */

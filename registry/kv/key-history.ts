@@ -163,6 +163,12 @@ async function revisionsOf(
   return { values, isCompacted: false };
 }
 
+/** Whether the store still shows that a key, which is absent now, had a value after that of `revision`. */
+export async function hasLivedSince(access: KeyAccess, key: Buffer, revision: number): Promise<boolean> {
+  const last = await lastSeen(access, key, revision, (await storedAt(access, key, 0)).readAt);
+  return last > revision && ((await ifKept(access, key, last))?.kv?.modRevision ?? 0) > revision;
+}
+
 /**
  * A revision just before the key was deleted, or else `known`. Steps back from `absentAt` in growing
  * steps, and then bisects. So it may miss a key that lived for less time than has passed since.

@@ -74,9 +74,27 @@ export interface ShownKey extends KeyDetails {
 export type ChangeOutcome = 'done' | 'unrecorded' | 'same' | 'conflict';
 
 export interface DeletedKeys {
-  /** The latest first. `key` is base64url. */
-  readonly keys: readonly { readonly key: string; readonly atMs: number }[];
+  /** The latest first. */
+  readonly keys: readonly DeletedKey[];
   readonly hasMore: boolean;
+}
+
+export interface DeletedKey {
+  /** In base64url. */
+  readonly key: string;
+  readonly atMs: number;
+  /** The key was created again, and whoever deleted it then has left no time. That was after `atMs`. */
+  readonly isLater?: true;
+}
+
+export const nameBytesMax = 1_024;
+
+/** Why no key may be created with this name. `name` has a character for each byte. */
+export function newNameProblem(name: string, isEntry: boolean): string | undefined {
+  if (name.length > nameBytesMax) return `a name has at most ${nameBytesMax} bytes`;
+  // Consul redirects such a path to another key.
+  if (!isEntry || !/\/\/|\/\.\.?(\/|$)/.test(`/${name}`)) return undefined;
+  return `Consul's clients cannot read a key that begins with a slash, or has "//", "." or ".." as a part`;
 }
 
 export interface LeaseDetails {

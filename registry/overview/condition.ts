@@ -81,6 +81,7 @@ export function deliberateNote(letters: string): string {
 
 /** Why a service that is well does not answer with all its instances; empty if it does. */
 export function absenceNote(letters: string): string {
-  const unchecked = countStates(letters).get('unchecked') ?? 0;
-  return deliberateNote(letters) || (unchecked > 0 ? `${unchecked} unchecked` : '');
+  const counts = countStates(letters);
+  const state = (['unchecked', 'hidden'] as const).find((each) => counts.has(each));
+  return deliberateNote(letters) || (state === undefined ? '' : `${counts.get(state)} ${state}`);
 }

@@ -6,12 +6,12 @@ import { goneForMs } from '../journal/explanation.ts';
 import type { Instance } from '../records/instances/instance.ts';
 import type { JournalEntry } from '../records/journal/journal-entry.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
-import { deniedServices, type Node } from '../records/nodes/node.ts';
+import { deniedServices, labelTexts, type Node, rejectedDefinitions } from '../records/nodes/node.ts';
 import { asAnswered } from '../resolve/selector.ts';
 import { type Condition, conditionRank } from './condition.ts';
 import { type History, stripMs } from './history.ts';
 import { isUnchecked } from './instance-state.ts';
-import type { ConditionChange, ServiceRow } from './rows.ts';
+import type { ConditionChange, NodeRow, ServiceRow } from './rows.ts';
 import { type DeniedService, serviceRow } from './service-row.ts';
 import type { Troubles } from './trouble-follower.ts';
 import type { Vacancies } from './vacancy-follower.ts';
@@ -43,6 +43,16 @@ function denialsOf(facts: HealthFacts): ReadonlyMap<string, readonly DeniedServi
     );
     return Map.groupBy(all, ({ service }) => labelOfService(service));
   });
+}
+
+const aliasesByFacts = new WeakMap<object, ReadonlyMap<string, readonly string[]>>();
+
+/** By label: the aliases of each service that has any. */
+export function aliasesOf(facts: Pick<HealthFacts, 'catalog'>): ReadonlyMap<string, readonly string[]> {
+  const { aliases } = facts.catalog.routing;
+  return aliasesByFacts.getOrInsertComputed(facts, () =>
+    Map.groupBy(aliases.keys(), (alias) => labelOfService(aliases.get(alias)!)),
+  );
 }
 
 /** The services that have instances or are denied, and those that have lost instances or callers and are not retired. */
@@ -118,13 +128,14 @@ export function serviceHealth(
     troubles: troubles.get(label)?.bySlot,
     vacantSince: vacancy?.alarmMs === undefined ? undefined : vacancy.sinceMs,
     split: catalog.routing.rules.splitOf(label),
+    aliases: aliasesOf(facts).get(label),
   });
   return { row, calmMs: flapping?.calmMs };
 }
 
 export interface HostFacts extends Pick<HealthFacts, 'history' | 'nowMs'> {
   /** The hosts that the API lists as failed. */
-  readonly listed: readonly Node[];
+  readonly listed: readonly Pick<Node, 'name'>[];
   readonly isRegistered: (node: string) => boolean;
 }
 
@@ -139,6 +150,30 @@ export function failedHosts(facts: HostFacts): ReadonlyMap<string, JournalEntry 
 
 export function hostFactsOf({ catalog, history, nowMs }: HealthFacts): HostFacts {
   return { history, nowMs, listed: catalog.failed.nodes(), isRegistered: (name) => catalog.node(name) !== undefined };
+}
+
+/** The nodes that are registered, have failed, or are drained. */
+export function* knownNodes(facts: HealthFacts): Generator<NodeRow> {
+  const { catalog } = facts;
+  const rowOf = (name: string, { address = '', meta, zone }: Partial<Node> = {}): NodeRow => {
+    const labels = labelTexts(meta);
+    return {
+      name,
+      address,
+      ...(zone && { zone }),
+      ...(labels.length > 0 && { labels }),
+      ...(catalog.drains.hasNode(name) && { isDrained: true }),
+    };
+  };
+  for (const node of catalog.nodes()) {
+    const rejected = rejectedDefinitions(node);
+    yield { ...rowOf(node.name, node), ...(rejected.length > 0 && { rejected }) };
+  }
+  const failed = failedHosts(hostFactsOf(facts));
+  for (const [name, end] of failed) yield { ...rowOf(name, catalog.failed.node(name)), gone: end?.atMs ?? 0 };
+  for (const name of catalog.drains.nodes()) {
+    if (catalog.node(name)?.name !== name && !failed.has(name)) yield { ...rowOf(name), isAbsent: true };
+  }
 }
 
 /** One pixel of the strip. */

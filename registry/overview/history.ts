@@ -7,7 +7,13 @@ import { ForgottenHosts } from '../journal/forgotten-hosts.ts';
 import { goneInstances } from '../journal/journal-queries.ts';
 import type { Instance } from '../records/instances/instance.ts';
 import { hasNoResult } from '../records/instances/verdict.ts';
-import { isLost, type JournalEntry, type RecordedState, recordedState } from '../records/journal/journal-entry.ts';
+import {
+  isLost,
+  isWithinDrain,
+  type JournalEntry,
+  type RecordedState,
+  recordedState,
+} from '../records/journal/journal-entry.ts';
 import { failedTtlSeconds } from '../records/leases/failed-records.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
 import { isSyncNode } from '../records/names/node-name.ts';
@@ -107,7 +113,7 @@ export class History {
       if (entry.event === 'expired') this.#nodes.set(node, entry);
       else if (this.#nodes.delete(node) && entry.event === 'registered') this.#noteReturn(node, entry);
     }
-    if (entry.kind !== 'instance') return;
+    if (entry.kind !== 'instance' || isWithinDrain(entry)) return;
     const name = entry.service.toLowerCase();
     const known = this.#services.getOrInsertComputed(name, () => noHistory());
     const { changes, last } = known;
@@ -160,7 +166,7 @@ export class History {
   /** The instances of a service that have not come back: those that expired in the last day, and the `failed` ones. */
   expired(
     service: string,
-    present: readonly Instance[],
+    present: readonly Pick<Instance, 'service' | 'id' | 'node' | 'address'>[],
     nowMs: number,
     failed: readonly Instance[] = [],
   ): readonly JournalEntry[] {

@@ -5,12 +5,13 @@ import type { Instance } from '../records/instances/instance.ts';
 import { hasNoResult, isInMaintenance } from '../records/instances/verdict.ts';
 
 /**
- * From best to worst. `unchecked`: just registered, and its checks have no result yet. `draining`
+ * From best to worst. `hidden`: it passes, but the split gives it a share of zero. `unchecked`: just registered, and its checks have no result yet. `draining`
  * and `maintenance`: kept out of the answers on purpose. `held`: its agent is silent, but a probe
  * finds it alive. `gone`: its lease expired, and nobody deregistered it.
  */
 export const instanceStates = [
   'passing',
+  'hidden',
   'unchecked',
   'draining',
   'maintenance',
@@ -43,7 +44,7 @@ export function severityOf(state: InstanceState): number {
   return instanceStates.indexOf(state);
 }
 
-const letters = 'pudmhgwc';
+const letters = 'pzudmhgwc';
 
 /** One letter for each state, because the overview has thousands of them: `p`, `u`, `d`, … */
 export function letterOf(state: InstanceState): string {

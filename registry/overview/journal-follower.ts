@@ -34,6 +34,11 @@ export class JournalFollower {
     return this.#feed?.problem;
   }
 
+  /** Until then, it only looks empty. */
+  get isRead(): boolean {
+    return this.#feed?.pastMs !== undefined;
+  }
+
   /** When the journal begins, in wall-clock ms; undefined if it is empty. */
   get startMs(): number | undefined {
     return this.#feed?.startMs;

@@ -29,7 +29,7 @@ export interface RowErrors extends ProxyErrors {
 /** From this time on, a service was in this condition. */
 export type ConditionChange = readonly [atMs: number, condition: Condition];
 
-/** A service in the overview. The three lists are parallel. */
+/** A service in the overview. `ids`, `nodes`, `addresses` and `states` are parallel. */
 export interface ServiceRow {
   /** Unique: its DNS label. */
   readonly label: string;
@@ -39,11 +39,15 @@ export interface ServiceRow {
   readonly total: number;
   readonly ids: readonly string[];
   readonly nodes: readonly string[];
+  /** With their ports; empty where unknown. */
+  readonly addresses: readonly string[];
   /** One letter for each instance (`letterOf`). */
   readonly states: string;
   /** The positions in the lists of the instances that are available despite a warning; absent if there are none. */
   readonly tolerated?: readonly number[];
   readonly tags: readonly string[];
+  /** The other names that lead to it; absent if there are none. */
+  readonly aliases?: readonly string[];
   readonly changed?: number;
   readonly problem?: RowProblem;
   /** The last hour, in parts of half a minute; absent if its condition did not change. */
@@ -54,6 +58,21 @@ export interface ServiceRow {
   readonly errors?: readonly RowErrors[];
   /** Since when it has had no instance; present only if it has callers, and is not retired. */
   readonly vacantSince?: number;
+}
+
+export interface NodeRow {
+  readonly name: string;
+  readonly address: string;
+  /** When its lease expired, or 0 if that is no longer known; absent unless it has failed. */
+  readonly gone?: number;
+  /** No agent runs there, and none has failed. Only its drain is left. */
+  readonly isAbsent?: true;
+  /** The problems of its definitions; absent if it has none. */
+  readonly rejected?: readonly string[];
+  readonly zone?: string;
+  /** `rack=r1`; absent if it has none. */
+  readonly labels?: readonly string[];
+  readonly isDrained?: true;
 }
 
 /** How much happened, for the time slider. */

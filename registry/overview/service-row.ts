@@ -1,6 +1,6 @@
 // One line of the overview: a service with its instances in the catalog, and those that expired.
 
-import { type Instance, isServing } from '../records/instances/instance.ts';
+import { type Instance, isServing, placeText } from '../records/instances/instance.ts';
 import { problemOf, verdictOf } from '../records/instances/verdict.ts';
 import type { JournalEntry } from '../records/journal/journal-entry.ts';
 import { nodeNameOf } from '../records/nodes/node.ts';
@@ -33,6 +33,7 @@ export interface ServiceFacts {
   readonly troubles?: ReadonlyMap<string, Trouble> | undefined;
   readonly vacantSince?: number | undefined;
   readonly split?: Split | undefined;
+  readonly aliases?: readonly string[] | undefined;
 }
 
 /** An instance as the overview needs it, whatever it was read from. */
@@ -40,6 +41,8 @@ export interface Judged {
   readonly id: string;
   readonly slot: string;
   readonly node: string;
+  readonly address: string;
+  readonly tags: readonly string[];
   readonly state: InstanceState;
   readonly isServing: boolean;
   readonly since: number | undefined;
@@ -59,16 +62,16 @@ export function serviceRow({
   troubles,
   vacantSince,
   split = noSplit,
+  aliases,
 }: ServiceFacts): ServiceRow {
   const judged = instances.map((instance) =>
     judgedInstance(instance, unchecked?.has(instance.slot) === true, errorsOf(instance, troubles)),
   );
-  const isEmptied = !instances.some((instance) => isServing(instance) && !isHiddenBy(split, instance));
   const absent = [...expired.map(judgedEntry), ...denied.map(judgedDenial)];
-  const row = judgedRow(label, name, [...(isEmptied ? judged.map(asHidden) : judged), ...absent]);
+  const row = judgedRow(label, name, [...underSplit(judged, split), ...absent]);
   return {
     ...row,
-    tags: tagsOf(instances),
+    ...(aliases && { aliases }),
     ...(strip.length === 0 ? {} : { strip }),
     ...(flapsSince === undefined ? {} : { flapsSince }),
     ...(vacantSince === undefined ? {} : { vacantSince, changed: row.changed ?? vacantSince }),
@@ -81,7 +84,7 @@ export function errorsOf(instance: Instance, troubles: ServiceFacts['troubles'])
   return trouble !== undefined && isServing(instance) ? { text: trouble.text, since: trouble.sinceMs } : undefined;
 }
 
-/** The row without tags and history. */
+/** The row without its history. */
 export function judgedRow(label: string, name: string, judged: readonly Judged[]): ServiceRow {
   const shown = shownOf(judged);
   const [first, ...others] = judged;
@@ -96,17 +99,18 @@ export function judgedRow(label: string, name: string, judged: readonly Judged[]
     total: judged.length,
     ids: shown.map(({ id }) => id),
     nodes: shown.map(({ node }) => node),
+    addresses: shown.map(({ address }) => address),
     states: shown.map(({ state }) => letterOf(state)).join(''),
     ...(tolerated.length === 0 ? {} : { tolerated }),
-    tags: [],
+    tags: tagsOf(judged),
     ...(changed === 0 ? {} : { changed }),
-    ...(worst === undefined || worst.state === 'passing' ? {} : { problem: rowProblem(worst) }),
+    ...(worst === undefined || severityOf(worst.state) <= severityOf('hidden') ? {} : { problem: rowProblem(worst) }),
     ...(errors.length === 0 ? {} : { errors }),
   };
 }
 
 function judgedInstance(instance: Instance, isUnchecked: boolean, errors: ProxyErrors | undefined): Judged {
-  const { id, slot } = instance;
+  const { id, slot, tags } = instance;
   const since = instance.hold?.sinceMs ?? instance.since;
   const problem = (): string => problemOf(verdictOf(instance, { isUnchecked })) ?? '';
   return {
@@ -115,26 +119,35 @@ function judgedInstance(instance: Instance, isUnchecked: boolean, errors: ProxyE
     since,
     problem,
     errors,
+    tags,
     node: nodeNameOf(instance),
+    address: placeText(instance),
     state: isUnchecked ? 'unchecked' : stateOf(instance),
     isServing: isServing(instance),
   };
 }
 
-/** Hidden instances are no problem, unless clients get no other. The service is then down. */
-function asHidden(judged: Judged): Judged {
-  if (!judged.isServing) return judged;
-  return { ...judged, state: 'warning', isServing: false, problem: () => 'the split hides every available instance' };
+/** Clients do not get the instances with a share of zero. That is no problem, unless they get no other. */
+export function underSplit(all: readonly Judged[], split: Split): readonly Judged[] {
+  const isEmptied = !all.some((judged) => judged.isServing && !isHiddenBy(split, judged));
+  return all.map((judged): Judged => {
+    if (!judged.isServing || !isHiddenBy(split, judged)) return judged;
+    const problem = (): string => 'the split hides every available instance';
+    if (isEmptied) return { ...judged, state: 'warning', isServing: false, problem };
+    return { ...judged, state: judged.state === 'warning' ? 'warning' : 'hidden', isServing: false };
+  });
 }
 
 /** An instance that disappeared. */
-export function judgedEntry({ name, slot, node, atMs, cause }: JournalEntry): Judged {
-  return { id: name, slot, node, state: 'gone', isServing: false, since: atMs || undefined, problem: () => cause };
+export function judgedEntry({ name: id, slot, node, atMs, cause, former }: JournalEntry): Judged {
+  const facts = { id, slot, node, address: former?.address ?? '', tags: [] };
+  return { ...facts, state: 'gone', isServing: false, since: atMs || undefined, problem: () => cause };
 }
 
 function judgedDenial({ node }: DeniedService): Judged {
   const problem = (): string => 'the cluster does not allow this host to register the service';
-  return { id: node, slot: `${node}~`, node, state: 'critical', isServing: false, since: undefined, problem };
+  const facts = { id: node, slot: `${node}~`, node, address: '', tags: [] };
+  return { ...facts, state: 'critical', isServing: false, since: undefined, problem };
 }
 
 /** In the order of their keys, so that a mark keeps its place when its state changes. */
@@ -156,7 +169,7 @@ function rowProblem({ id, node, state, since, problem }: Judged): RowProblem {
   return { id, node, state, text: problem(), ...(since === undefined ? {} : { since }) };
 }
 
-function tagsOf(instances: readonly Instance[]): string[] {
+function tagsOf(instances: readonly Judged[]): string[] {
   const tags = new Set<string>();
   for (const instance of instances) {
     for (const tag of instance.tags) if (tags.size < tagsShownMax) tags.add(tag);

@@ -37,6 +37,8 @@ export interface DrainProgress {
 export interface ClusterProgress extends DrainProgress {
   /** All that have a record in that cluster, whatever they follow. */
   readonly readers: readonly Reporter[];
+  /** The names of those that have confirmed it. */
+  readonly confirmedBy: readonly string[];
 }
 
 export interface Drain {
@@ -97,9 +99,11 @@ export async function drainProgress(
     .filter((traffic) => drained.has(nameOf(traffic)));
   const isUnconfirmed = ({ direct }: OpenTraffic): boolean => direct?.state === 'unconfirmed';
   const clients = new Set(open.filter(isUnconfirmed).map(directClientsText));
+  const confirmedBy = readers.flatMap(({ name }) => (behind.has(name) ? [] : name));
   return {
     open: open.filter((traffic) => !isUnconfirmed(traffic)),
-    confirmed: readers.filter(({ name }) => !behind.has(name)).length,
+    confirmed: confirmedBy.length,
+    confirmedBy,
     missing: [...behind, ...clients].sort(),
     readers: kvs.map(({ key }) => readerOfName(readerRecords.nameOf(key))),
     ttlSeconds: Math.max(0, ...readers.map(({ ttlSeconds }) => ttlSeconds)),

@@ -92,6 +92,7 @@ function callerFor(node: CoreNode, { audit, person, request }: Visit): PageCalle
     call: () => outgoingCall(),
     mayWrite,
     name: `${name} at ${address}`,
+    account: subject === undefined ? (ofLink ? undefined : person && `user ${name}`) : `subject ${subject}`,
     holder: [addressOf(peer), name],
     access,
     whenCurrent: async () => node.replica.linearize(),

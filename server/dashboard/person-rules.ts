@@ -7,6 +7,7 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import { type Permission, PermissionType } from '../../common/wire/api/generated/messages.ts';
 import type { SignInRecord } from '../../registry/records/access/sign-in-records.ts';
 import { joinPrefix } from '../../registry/records/declaration.ts';
+import { entryName, scopeOf } from '../../registry/records/key-owner.ts';
 import { kvRecords } from '../../registry/records/kv/kv-records.ts';
 import { ownPrefixes, recordKinds } from '../../registry/records/record-kinds.ts';
 import { subscriptionRecords } from '../../registry/records/reports/proxy-reports.ts';
@@ -28,7 +29,14 @@ export function rulesOf(ranges: UserRanges): Rules {
     return isViewer && level === 'read' && (kind === 'service' || kind === 'node');
   };
   const decide: Rules['decide'] = (need) => ({ isAllowed: ranges.isRoot || allows(need) });
-  return { digest: String(isViewer), decide, showsAll: () => isViewer };
+  const writableKeys = (): readonly string[] => {
+    if (ranges.isRoot || ranges.write.covers(rangeBelow(kvRecords.prefix))) return [];
+    const keys = ranges.write.starts().map((start) => keyBytes(start));
+    return keys.flatMap((key) =>
+      scopeOf(key) === 'own' ? [] : keyBytes(entryName(key) ?? key.toString('latin1')).toString(),
+    );
+  };
+  return { digest: String(isViewer), decide, showsAll: () => isViewer, writableKeys };
 }
 
 /** Asking for traffic is a write, but changes nothing. */

@@ -17,6 +17,11 @@ export class CoveredKeys {
   /** Sorted; each ends before the next one starts. */
   readonly #intervals: Interval[] = [];
 
+  /** The first key of each interval. */
+  starts(): readonly string[] {
+    return this.#intervals.map(({ start }) => start);
+  }
+
   has(key: string): boolean {
     const before = this.#intervals[this.#startingAfter(key) - 1];
     const end = before?.end;

@@ -53,6 +53,10 @@ export class DrainMarks {
     return this.#nodes.has(name);
   }
 
+  nodes(): Iterable<string> {
+    return this.#nodes.keys();
+  }
+
   /** The value of the mark of a node. */
   ofNode(name: string): Buffer | undefined {
     return this.#nodes.get(name)?.value;
@@ -109,6 +113,11 @@ export class DrainMarks {
       if (drainedNode.toLowerCase() !== instance.sourceNode?.toLowerCase()) continue;
       return { ...drained(instance, value), isNodeDrained: true, drainedNode };
     }
+    return this.applyOwnTo(key, instance);
+  }
+
+  /** The same without the drain of its node. */
+  applyOwnTo(key: string, instance: Instance): Instance {
     const mark =
       this.#instances.get(key) ?? this.#byProcess.get(processOf(instance))?.find((it) => covers(it, instance));
     if (mark !== undefined) return drained(instance, mark.value);

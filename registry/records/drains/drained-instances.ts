@@ -87,6 +87,11 @@ function isImportedSlot(slot: string): boolean {
   return isSyncNode(nodeOfSlot(slot) ?? '') && idOfSlot(slot).includes(':');
 }
 
+/** Whether the drain of this node concerns it. Consul may spell the name of a host differently. */
+export function runsOn({ node, sourceNode }: Pick<Instance, 'node' | 'sourceNode'>, name: string): boolean {
+  return node === name || sourceNode?.toLowerCase() === name.toLowerCase();
+}
+
 /** Leaves out each copy from Consul whose process is also registered here. */
 export function withoutTwins(instances: readonly Instance[]): readonly Instance[] {
   const nameOf = (instance: Instance): string => `${labelOfService(instance.service)} ${processOf(instance)}`;
@@ -171,6 +176,21 @@ export function endsWithNode({ value }: Pick<DrainMark, 'value'>, ofNode: Buffer
  */
 export function formatDrainedMark(sinceMs: number, spreadMs = 0, instance?: Identity, scope?: DrainScope): string {
   return drainRecords.format({ since: sinceMs, spreadMs, process: instance && processOf(instance), scope });
+}
+
+export interface NewMark {
+  readonly nowMs: number;
+  readonly spreadMs: number;
+  /** Set for the drain of a node: whether a mark that exists is a part of that drain already. */
+  readonly isOfNode?: ((mark: DrainMark) => boolean) | undefined;
+}
+
+/** The value that replaces `before`. The drain of a single instance outlasts that of its node, and is written again only to be confirmed. */
+export function nextMark(instance: Identity | undefined, before: DrainMark | undefined, mark: NewMark): string {
+  const { isOfNode, nowMs, spreadMs } = mark;
+  const isSingle = isOfNode === undefined || (before !== undefined && !isOfNode(before));
+  const sinceMs = (isSingle && drainRecords.parse(before?.value).since) || nowMs;
+  return formatDrainedMark(sinceMs, spreadMs, instance, isSingle ? 'instance' : 'node');
 }
 
 const hint = '"hasMark":true';

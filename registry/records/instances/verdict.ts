@@ -127,7 +127,8 @@ function leaseFinding({ hold }: Instance, { leaseId }: Circumstances): Finding {
 
 const unchecked: Finding = { isBad: true, evidence: 'no result yet', advice: 'wait for the first result' };
 
-function checksFinding({ id: instanceId, status, checks, since, hold }: Instance): Finding {
+function checksFinding(instance: Instance): Finding {
+  const { status, checks, since, hold } = instance;
   const failing = checks.filter((check) => check.status !== 'passing' && !isMaintenance(check));
   const [worst] = [...failing].sort((a, b) => severity(b) - severity(a));
   if (worst !== undefined) {
@@ -136,7 +137,7 @@ function checksFinding({ id: instanceId, status, checks, since, hold }: Instance
       isBad: true,
       isOnlyWarning: worst.status === 'warning',
       sinceMs: times.length === 0 ? since : Math.min(...times),
-      evidence: failing.map((check) => checkEvidence(check, instanceId)).join('; '),
+      evidence: failing.map((check) => checkEvidence(check, instance)).join('; '),
       advice: checkAdvice(worst),
     };
   }
@@ -152,11 +153,15 @@ function checksFinding({ id: instanceId, status, checks, since, hold }: Instance
   return { isBad: true, sinceMs: since, evidence, advice: 'correct its status where it is registered' };
 }
 
-/** Consul's default id of a check, `service:web-1`, says nothing that its instance does not. */
-function checkEvidence({ id, ofNode, output }: InstanceCheck, instanceId: string): string {
+/** Consul's default ids of checks, `service:web-1` and `service:web-1:2`, say nothing that their instance does not. */
+function checkEvidence({ id, name, ofNode, output }: InstanceCheck, instance: Instance): string {
   const text = oneLine(output) || 'no output';
   if (ofNode && id !== agentCheck) return `node check ${id}: ${text}`;
-  return id === `service:${instanceId}` ? text : `${id}: ${text}`;
+  const defaultId = `service:${instance.id}`;
+  if (id === defaultId) return text;
+  if (!id.startsWith(`${defaultId}:`)) return `${id}: ${text}`;
+  const isNamed = name !== undefined && name !== `Service '${instance.service}' check`;
+  return `${isNamed ? oneLine(name) : `check ${id.slice(defaultId.length + 1)}`}: ${text}`;
 }
 
 function maintenanceFinding(instance: Instance): Finding {

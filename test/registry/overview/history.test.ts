@@ -1,8 +1,9 @@
 // What the journal adds to the overview: instances and hosts that fell silent, and the last hour.
 
 import test from 'ava';
+import { Catalog } from '../../../registry/catalog/catalog.ts';
 import { History } from '../../../registry/overview/history.ts';
-import { rowsAt, timelineOf } from '../../../registry/overview/past.ts';
+import { registryAt, timelineOf } from '../../../registry/overview/past.ts';
 import type { Instance, InstanceStatus } from '../../../registry/records/instances/instance.ts';
 import {
   type JournalEntry,
@@ -10,7 +11,8 @@ import {
   keeperName,
   type RecordedState,
 } from '../../../registry/records/journal/journal-entry.ts';
-import { parseInstance } from '../../../registry/records/layouts/key-layout.ts';
+import { parseInstance, rollcallLayout } from '../../../registry/records/layouts/key-layout.ts';
+import { keyValues } from '../../dns/harness/zone-view.ts';
 
 const nowMs = 1_800_000_000_000;
 const minute = 60_000;
@@ -49,6 +51,17 @@ function historyOf(entries: readonly JournalEntry[]): History {
   const history = new History();
   for (const each of entries) history.add(each);
   return history;
+}
+
+function rowsAt(entries: readonly JournalEntry[], present: readonly Instance[], atMs: number) {
+  const layout = rollcallLayout();
+  const catalog = new Catalog([layout]);
+  const records = present.map(({ address, id, node, port, status }) => [
+    `/rollcall/services/web/${id}`,
+    { address, node, port, status },
+  ]);
+  catalog.load(layout, keyValues(Object.fromEntries(records)), 5);
+  return registryAt(catalog, entries, atMs).services.map(({ row }) => row);
 }
 
 test('an instance that expired is listed until it comes back; one that was deregistered is not', (t) => {
