@@ -3,14 +3,16 @@
 import { effect } from '@preact/signals';
 import { render } from 'preact';
 import { linkPath } from '../../access/login/sign-in-link.ts';
-// Drafts guard the tab in every view.
-import './browser/drafts.ts';
+import { place } from './browser/address.ts';
+import { keepFocus } from './browser/focus.ts';
 import { connectAgain, follow } from './browser/follow.ts';
 import { listenToKeys } from './browser/keyboard.ts';
 import { land, listenToLinks } from './browser/landing.ts';
-import { datacenter, sessionKey, signIn } from './browser/server.ts';
+import { forgetPerson } from './browser/person.ts';
+import { datacenter, problemText, sessionKey, signIn, signOutKey } from './browser/server.ts';
 import { takeProvidersAnswer } from './browser/sign-on.ts';
-import { hasOnlyKeys, homeLoader, place, signInProblem } from './browser/state.ts';
+import { ignoreRepeats } from './browser/slips.ts';
+import { hasOnlyKeys, homeLoader, signInProblem } from './browser/state.ts';
 import { keepTitle } from './browser/title.ts';
 import { hashOf, ownViews, placeOf } from './model/place.ts';
 import { Page } from './views/page.tsx';
@@ -24,10 +26,7 @@ const takeLink = (): Promise<void> | undefined => {
 };
 const showingProblem = (signingIn: Promise<void> | undefined): Promise<void> | undefined =>
   signingIn
-    ?.then(
-      () => '',
-      (error: Error) => error.message,
-    )
+    ?.then(() => '', problemText)
     .then((problem) => {
       signInProblem.value = problem;
     });
@@ -43,6 +42,7 @@ addEventListener('hashchange', look);
 look();
 listenToKeys();
 listenToLinks();
+ignoreRepeats();
 keepTitle();
 homeLoader.load('data/home');
 effect(() => {
@@ -50,7 +50,11 @@ effect(() => {
 });
 void Promise.resolve(signingIn).then(follow);
 // Another tab has signed in or out.
-addEventListener('storage', ({ key }) => key === sessionKey && connectAgain());
+addEventListener('storage', ({ key }) => {
+  if (key === signOutKey) forgetPerson();
+  if (key === signOutKey || key === sessionKey) connectAgain();
+});
 const root = document.getElementById('page')!;
 root.replaceChildren();
+keepFocus(root);
 render(<Page />, root);

@@ -1,5 +1,5 @@
-// The changes of keys that are not saved yet. What somebody has typed outlives its view, a new sign-in
-// and a reload, in the storage of this tab. The browser asks before it closes the tab.
+// The changes of keys that are not saved yet. What somebody has typed outlives its view, a reload and
+// the end of a session, in the storage of this tab. person.ts decides when it must go. The browser asks before it closes the tab.
 
 import { signal } from '@preact/signals';
 import { attempt } from '../../../common/runtime/attempt.ts';
@@ -46,6 +46,11 @@ export function setDraft(id: string, draft: Draft | undefined): void {
   } catch {
     // They stay in memory, and the browser asks before it leaves the page.
   }
+}
+
+export function dropDrafts(): void {
+  drafts.value = new Map();
+  sessionStorage.removeItem(storageKey);
 }
 
 function storedDrafts(): ReadonlyMap<string, Draft> {

@@ -2,25 +2,17 @@
 // The job outlives its view, so that its result is never lost by a click.
 
 import { type Signal, signal } from '@preact/signals';
-import type { ChangeOutcome } from '../../../registry/kv/key-messages.ts';
+import { type ChangeOutcome, nameBytesMax } from '../../../registry/kv/key-messages.ts';
 import { entriesMax, type FolderKey, type Part } from '../../keys/folder-messages.ts';
 import { utf8Text } from '../../keys/key-name.ts';
 import { bytesText } from '../model/bytes-text.ts';
 import { folderLimits, keysText, readExport } from '../model/export-file.ts';
-import {
-  type Answer,
-  carryOut,
-  deleteStep,
-  exportStep,
-  importStep,
-  nameBytesMax,
-  type Step,
-} from '../model/folder-plan.ts';
+import { type Answer, carryOut, deleteStep, exportStep, importStep, type Step } from '../model/folder-plan.ts';
 import { bytesOfLatin1 } from '../model/key-content.ts';
 import { entriesFolder, isWithin, keyId, nameBytes } from '../model/key-ids.ts';
 import { refreshLists } from './key-lists.ts';
-import { askInTime, problemText } from './key-requests.ts';
-import { credentials, Declined, Refused } from './server.ts';
+import { askInTime } from './key-requests.ts';
+import { credentials, Declined, problemText, Refused } from './server.ts';
 import { signIns } from './state.ts';
 
 export type Wish =

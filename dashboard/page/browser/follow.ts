@@ -2,10 +2,12 @@
 
 import { batch } from '@preact/signals';
 import { type Hello, pulseMs, type Update } from '../../messages.ts';
+import type { Connection } from '../model/headline.ts';
 import { emptyOverview, withUpdate } from '../model/overview.ts';
 import { readEvents, type StreamEvent } from './event-stream.ts';
-import { ask, credentials, Declined, Refused } from './server.ts';
-import { connection, hasUsers, hello, isCurrent, nowMs, overview, signIns } from './state.ts';
+import { greet } from './person.ts';
+import { ask, credentials, Declined, problemText, Refused } from './server.ts';
+import { connection, hasUsers, hello, isCurrent, isLoaded, nowMs, overview } from './state.ts';
 import { userFirst } from './user-first.ts';
 
 /** After this many missing pulses, the connection is lost. A busy server may skip one. */
@@ -19,6 +21,9 @@ const retryMaxMs = 5_000;
 
 /** An update is shown after this time, even if the user types or moves the pointer all the time. */
 const showWithinMs = 1_500;
+
+/** For this long after the server is back, an empty registry does not replace the list. */
+const registeringMs = 4_000;
 
 /** How much the clock of the server is ahead of the browser's. */
 let aheadMs = 0;
@@ -36,6 +41,7 @@ export function follow(): void {
 /** Tries at once, for example with a new token. */
 export function connectAgain(): void {
   attempt?.abort();
+  waiting = [];
   void keepConnected();
 }
 
@@ -51,7 +57,7 @@ async function keepConnected(): Promise<void> {
       });
     } catch (error) {
       if (own.signal.aborted) return;
-      problem = error instanceof Error ? error.message : String(error);
+      problem = problemText(error);
       isAnswered = error instanceof Declined;
       if (error instanceof Refused) {
         hasUsers.value = error.hasUsers;
@@ -81,6 +87,7 @@ async function readUpdates(own: AbortController, onHello: () => void): Promise<v
     const response = await ask('data/stream', { signal: one.signal });
     const take = ({ name, data }: StreamEvent): void => {
       if (name === 'hello') {
+        [received, greetedMs] = [emptyOverview, Date.now()];
         greet(JSON.parse(data) as Hello, used);
         onHello();
       } else if (name === 'refused') {
@@ -99,24 +106,14 @@ async function readUpdates(own: AbortController, onHello: () => void): Promise<v
   }
 }
 
-/** Those with which the page has read what it shows. */
-let shownCredentials: string | undefined;
-
-function greet(next: Hello, used: string): void {
-  batch(() => {
-    hello.value = next;
-    if (used === (shownCredentials ?? used)) return;
-    overview.value = emptyOverview;
-    signIns.value++;
-  });
-  shownCredentials = used;
-}
-
 /** When the server fell silent, if that is why the connection was given up. */
 let silentSinceMs: number | undefined;
 
 /** The updates that are not shown yet. Each builds on the one before. */
 let waiting: Update[] = [];
+/** The sum of the others. */
+let received = emptyOverview;
+let greetedMs = 0;
 
 function keep(update: Update): void {
   aheadMs = update.at - Date.now();
@@ -128,14 +125,22 @@ function show(): void {
   waiting = [];
   const last = updates.at(-1);
   if (last === undefined) return;
+  received = updates.reduce(withUpdate, received);
+  // A server that has just started knows less than the page. Its hosts may also be about to register again.
+  const isEmptied = received.services.size === 0 && overview.value.services.size > 0;
+  const isEarly = last.freshness === 'loading' || (isEmptied && Date.now() - greetedMs < registeringMs);
+  if (isEarly && isLoaded.value && connection.value.state !== 'live') {
+    changeConnection('rereading', last.problem ?? '');
+    return;
+  }
   batch(() => {
     if (Math.abs(nowMs.value - last.at) > clockStepMs) nowMs.value = last.at;
-    overview.value = updates.reduce(withUpdate, overview.value);
+    overview.value = received;
     changeConnection('live', '');
   });
 }
 
-function changeConnection(state: 'live' | 'lost' | 'refused', problem: string, isAnswered = false): void {
+function changeConnection(state: Connection['state'], problem: string, isAnswered = false): void {
   if (connection.value.state === state && connection.value.problem === problem) return;
   // A connection that cannot be restored has been lost since the first failure.
   const isSame = connection.value.state === state;

@@ -90,6 +90,7 @@ export function openEditor(host: HTMLElement, { onChange, onSubmit, text }: Edit
       EditorView.clipboardInputFilter.of((pasted, { doc }) =>
         isCrlf || (doc.lines > 1 && !doc.toString().includes('\r')) ? pasted.replaceAll('\r\n', '\n') : pasted,
       ),
+      EditorView.domEventHandlers({ beforeinput: replaceSelection }),
       EditorView.lineWrapping,
       EditorView.contentAttributes.of({ 'aria-label': 'Value', tabindex: '0' }),
       EditorView.updateListener.of(({ docChanged, state }) => {
@@ -120,4 +121,11 @@ export function openEditor(host: HTMLElement, { onChange, onSubmit, text }: Edit
     find: () => void openSearchPanel(view),
     close: () => view.destroy(),
   };
+}
+
+/** A browser that replaces a selection by itself keeps its colors in an inline style, which the page forbids. */
+function replaceSelection({ data, inputType }: InputEvent, view: EditorView): boolean {
+  if (inputType !== 'insertText' || data === null || view.state.selection.main.empty) return false;
+  view.dispatch(view.state.replaceSelection(data), { userEvent: 'input.type', scrollIntoView: true });
+  return true;
 }

@@ -4,10 +4,10 @@
 
 import { useEffect, useState } from 'preact/hooks';
 import type { KeyEntry, KeyLevel } from '../../keys/folder-messages.ts';
-import { askInTime, problemText } from './key-requests.ts';
-import { Refused } from './server.ts';
+import { askInTime } from './key-requests.ts';
+import { problemText, Refused } from './server.ts';
+import { isConnected } from './state.ts';
 
-const typingPauseMs = 250;
 const restMinMs = 2_000;
 const restMaxMs = 60_000;
 const restFactor = 20;
@@ -35,7 +35,7 @@ async function keepFresh(): Promise<void> {
   for (;;) {
     isDue = false;
     const startMs = performance.now();
-    for (const read of [...readers]) if (!document.hidden) await read();
+    for (const read of [...readers]) if (!document.hidden && isConnected.peek()) await read();
     const restMs = Math.min(restMaxMs, Math.max(restMinMs, restFactor * (performance.now() - startMs)));
     await new Promise<void>((resolve) => {
       wake = resolve;
@@ -77,15 +77,6 @@ export function useKeyList(path: string, wanted: number): KeyList {
   return list;
 }
 
-/** What was typed up to the last pause, so that not every letter starts a search. */
-export function useSettled(typed: string): string {
-  const [settled, setSettled] = useState(typed);
-  useEffect(() => {
-    const timer = setTimeout(() => setSettled(typed), typingPauseMs);
-    return () => clearTimeout(timer);
-  }, [typed]);
-  return settled;
-}
-
 document.addEventListener('visibilitychange', refreshLists);
+isConnected.subscribe(refreshLists);
 void keepFresh();

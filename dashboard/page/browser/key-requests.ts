@@ -44,9 +44,3 @@ export function sendDraft(id: string, { after, kind, readAt, revision }: Draft):
     body: after === null || isCopy ? null : bytesOf(after),
   });
 }
-
-/** Browsers have their own words for a request without an answer. */
-export function problemText(error: unknown): string {
-  if (error instanceof TypeError || error instanceof DOMException) return 'The server did not answer';
-  return error instanceof Error ? error.message : String(error);
-}

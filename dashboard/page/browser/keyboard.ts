@@ -1,8 +1,7 @@
 // Keys for the whole page: `/` filters, `j` and `k` or the arrows move through the list, Escape
 // closes. Everything can also be reached with Tab.
 
-import { hashOf } from '../model/place.ts';
-import { place } from './state.ts';
+import { linkTo, place } from './address.ts';
 
 export function listenToKeys(): void {
   addEventListener('keydown', (event) => {
@@ -13,7 +12,7 @@ export function listenToKeys(): void {
       if (isTyping) target?.blur();
       else if (place.value.item !== '') {
         document.querySelector<HTMLElement>('.selected [data-row]')?.focus();
-        location.hash = hashOf({ ...place.value, item: '' });
+        location.hash = linkTo({ view: place.value.view, item: '' });
       }
       return;
     }

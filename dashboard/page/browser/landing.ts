@@ -3,7 +3,8 @@
 // place.
 
 import type { Route } from '../model/place.ts';
-import { place } from './state.ts';
+import { place } from './address.ts';
+import { releaseRoom } from './steady-view.ts';
 
 let isClicked = false;
 
@@ -25,10 +26,11 @@ let listTop = 0;
 
 /** To be called before `place` changes to `next`. */
 export function land(next: Route): void {
-  if (!isClicked) return;
-  isClicked = false;
   const { view, item } = place.value;
   const isOtherView = next.view !== view;
+  if (isOtherView) releaseRoom();
+  if (!isClicked) return;
+  isClicked = false;
   const wasBelow = openedBelow() !== undefined;
   if (item === '') listTop = scrollY;
   // The next frame shows the new place.

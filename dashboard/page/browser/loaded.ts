@@ -1,9 +1,13 @@
 // Data that a view asks for by itself, such as the details of a service. What is known stays until
-// the answer to the next question has arrived, so that nothing flickers.
+// the next answer has arrived, so that nothing flickers.
 
 import { type Signal, signal } from '@preact/signals';
-import { askJson, Refused } from './server.ts';
+import { askJson, Declined, problemText, Refused } from './server.ts';
 
+/** The server answers null while it is still reading. */
+const askAgainMs = 500;
+
+/** Without `data` and `problem`, it is loading. With both, `data` is stale. */
 export interface Loaded<T> {
   /** The question to which `data` belongs. */
   readonly path: string;
@@ -19,7 +23,7 @@ export class Loader<T> {
   #wanted = '';
   #isAgain = false;
 
-  /** An empty path asks for nothing. Asking the same again brings the latest state. */
+  /** An empty path asks for nothing. Asking the same again brings the latest state. It reads no signal, so an effect may call it. */
   load(path: string): void {
     if (path === this.#wanted && this.#request !== undefined) {
       // One request at a time: a service that changes often must not start many.
@@ -41,13 +45,19 @@ export class Loader<T> {
     const own = new AbortController();
     this.#request = own;
     this.#isAgain = false;
-    const before = this.state.value.path === path ? this.state.value.data : undefined;
     let next: Loaded<T>;
     try {
-      next = { path, data: await askJson<T>(path, own.signal), problem: '' };
+      let data = await askJson<T | null>(path, own.signal);
+      while (data === null) {
+        await new Promise((resolve) => setTimeout(resolve, askAgainMs));
+        data = await askJson<T | null>(path, own.signal);
+      }
+      next = { path, data, problem: '' };
     } catch (error) {
-      const [isRefused, problem] = [error instanceof Refused, error instanceof Error ? error.message : String(error)];
-      next = { path, data: isRefused ? undefined : before, problem, isRefused };
+      const [isRefused, before] = [error instanceof Refused, this.state.peek()];
+      // An answer such as "not registered" replaces what was known.
+      const isKept = before.path === path && !isRefused && !(error instanceof Declined);
+      next = { path, data: isKept ? before.data : undefined, problem: problemText(error), isRefused };
     }
     if (own.signal.aborted) return;
     this.#request = undefined;

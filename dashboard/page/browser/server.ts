@@ -6,6 +6,8 @@ import { sessionHeader } from '../../messages.ts';
 const tokenKey = 'rollcall-token';
 /** A reverse proxy may serve several clusters at different paths. */
 export const sessionKey: string = `rollcall-session ${location.pathname}`;
+/** Its value changes with each sign-out, which tells the other tabs. A session that merely ends leaves their drafts. */
+export const signOutKey: string = `rollcall-sign-outs ${location.pathname}`;
 
 /** The other datacenter that the page shows; empty for its own. */
 export const datacenter: string = new URLSearchParams(location.search).get('datacenter') ?? '';
@@ -35,6 +37,12 @@ export class Refused extends Error {
     super(message);
     this.hasUsers = hasUsers;
   }
+}
+
+/** Browsers have their own words for a request without an answer. */
+export function problemText(error: unknown): string {
+  if (error instanceof TypeError || error instanceof DOMException) return 'The server did not answer';
+  return error instanceof Error ? error.message : String(error);
 }
 
 /** Shows the server that no other origin has made the request. */
@@ -87,13 +95,31 @@ export async function post<T>(path: string, fields: Readonly<Record<string, stri
 /** Exchanges a link's secret, a name and a password, or the code of a provider for a session. Rejects if they are wrong. */
 export async function signIn(proof: Readonly<Record<string, string>>, path = 'session'): Promise<void> {
   const { session } = await post<{ readonly session: string }>(path, proof);
+  const replaced = localStorage.getItem(sessionKey);
   storeToken('');
   localStorage.setItem(sessionKey, session);
+  // Nobody could sign out of that one any more.
+  await endSession(replaced).catch((error: unknown) => {
+    throw new Error(`The cluster still has the session that this browser had before: ${problemText(error)}`);
+  });
 }
 
 /** Rejects if the cluster cannot end the session. The browser has then forgotten it nevertheless. */
 export async function signOut(): Promise<void> {
   storeToken('');
-  if (localStorage.getItem(sessionKey) === null) return;
-  await ask('session', { method: 'DELETE' }).finally(() => localStorage.removeItem(sessionKey));
+  const session = localStorage.getItem(sessionKey);
+  if (session === null) return;
+  localStorage.removeItem(sessionKey);
+  localStorage.setItem(signOutKey, String(Number(localStorage.getItem(signOutKey)) + 1));
+  await endSession(session);
+}
+
+async function endSession(session: string | null): Promise<void> {
+  if (session === null) return;
+  const response = await fetch('session', {
+    method: 'DELETE',
+    headers: { ...ownPage, [sessionHeader]: session },
+    keepalive: true,
+  });
+  if (!response.ok) throw await errorOf(response);
 }

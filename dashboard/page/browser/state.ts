@@ -1,15 +1,15 @@
-// The state of the page, as signals: what has arrived, the connection, the time, and where the user
-// is. Views read these and nothing else.
+// The state of the page, as signals: what has arrived, the connection, and the time.
+// address.ts has where the user is.
 
-import { computed, signal } from '@preact/signals';
-import type { ServiceRow } from '../../../registry/overview/rows.ts';
+import { computed, effect, signal } from '@preact/signals';
+import type { NodeRow, ServiceRow } from '../../../registry/overview/rows.ts';
 import type { Hello, Home, Past } from '../../messages.ts';
 import type { AgentAccess } from '../model/agent-command.ts';
 import { clusterFlags } from '../model/cli-command.ts';
 import { type Connection, headline, headlineAt } from '../model/headline.ts';
 import { countNodes } from '../model/node-matrix.ts';
 import { emptyOverview } from '../model/overview.ts';
-import { placeOf, type Route } from '../model/place.ts';
+import { place } from './address.ts';
 import { Loader } from './loaded.ts';
 import { datacenter, hasToken } from './server.ts';
 
@@ -27,6 +27,7 @@ export const freshness = computed(() => overview.value.latest?.freshness);
 export const isLoaded = computed(() => (freshness.value ?? 'loading') !== 'loading');
 export const hello = signal<Hello | undefined>(undefined);
 export const connection = signal<Connection>({ state: 'connecting', sinceMs: 0, problem: '' });
+export const isConnected = computed(() => connection.value.state === 'live');
 /** On the clock of the server; advances every few seconds. */
 export const nowMs = signal(0);
 /** A core node asks for a user, an agent for a token. */
@@ -68,11 +69,8 @@ export const agentAccess = computed((): AgentAccess => {
   };
 });
 
-/** What the user looks for among the services, and among the events. */
-export const serviceFilter = signal('');
-export const eventFilter = signal('');
-
-export const place = signal<Route>(placeOf(''));
+/** What the user looks for in the present view. */
+export const filterText = computed(() => place.value.filter ?? '');
 
 export const serverName = computed(() => {
   const known = hello.value;
@@ -86,29 +84,37 @@ export const past = computed(() => pastLoader.state.value.data);
 export const pastProblem = computed(() => pastLoader.state.value.problem);
 
 /** Where the slider is, also if nothing is known about that time; undefined for the present. */
-export const chosenMs = signal<number | undefined>(undefined);
+export const chosenMs = computed(() => place.value.at);
+/** The same, unless the page shows the present because that time cannot be read. */
+export const pastMs = computed(() => (pastProblem.value === '' ? chosenMs.value : undefined));
 
 const pastPath = computed(() => (chosenMs.value === undefined ? '' : `data/past?at=${chosenMs.value}`));
 
 /** Whether the page still shows another time than the slider. */
 export const isPastAwaited = computed(() => pastLoader.state.value.path !== pastPath.value);
 
-/** Moves the slider; undefined: back to the present. */
-export function goTo(atMs: number | undefined): void {
-  chosenMs.value = atMs;
-  pastLoader.load(pastPath.value);
-}
-
-signIns.subscribe(() => goTo(undefined));
+signIns.subscribe(() => pastLoader.load(''));
+effect(() => {
+  signIns.value;
+  if (isConnected.value || pastPath.value === '') pastLoader.load(pastPath.value);
+});
 
 /** The services at the time that the slider shows. */
 export const shownServices = computed<ReadonlyMap<string, ServiceRow>>(() =>
   past.value === undefined ? services.value : new Map(past.value.services.map((row) => [row.label, row] as const)),
 );
 
+export const shownNodes = computed<ReadonlyMap<string, NodeRow>>(() =>
+  past.value === undefined ? nodes.value : new Map(past.value.nodes.map((row) => [row.name, row] as const)),
+);
+
 export const verdict = computed(() =>
-  past.value !== undefined && connection.value.state === 'live'
-    ? headlineAt(shownServices.value, past.value.at, nowMs.value)
+  past.value !== undefined && isConnected.value
+    ? headlineAt(
+        { services: shownServices.value, nodes: shownNodes.value, isPartial: hello.value?.isPartial },
+        past.value.at,
+        nowMs.value,
+      )
     : headline({
         connection: connection.value,
         overview: overview.value,
@@ -119,4 +125,4 @@ export const verdict = computed(() =>
 );
 
 /** Whether everything shown is the present state. */
-export const isCurrent = computed(() => connection.value.state === 'live' && freshness.value === 'live');
+export const isCurrent = computed(() => isConnected.value && freshness.value === 'live');

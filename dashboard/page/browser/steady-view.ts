@@ -28,3 +28,8 @@ export function keepViewSteady(box: HTMLElement, before: Stand): void {
   const missing = -drift - scrolled;
   if (missing > 0) box.style.minHeight = `${height + missing}px`;
 }
+
+/** Another view has another length, and must not be scrolled out of sight. */
+export function releaseRoom(): void {
+  document.body.style.minHeight = '';
+}

@@ -4,8 +4,9 @@
 import { effect } from '@preact/signals';
 import { viewTitles } from '../model/place.ts';
 import { short } from '../model/shown-text.ts';
+import { place } from './address.ts';
 import { datacenter } from './server.ts';
-import { connection, homeName, isCurrent, place, verdict } from './state.ts';
+import { connection, homeName, isCurrent, verdict } from './state.ts';
 
 export function keepTitle(): void {
   effect(() => {

@@ -3,6 +3,7 @@
 import {
   isLost,
   isUnreadable,
+  isWithinDrain,
   type JournalEntry,
   namesInstance,
   spanText,
@@ -17,6 +18,7 @@ export function entryState(entry: JournalEntry): Mark {
   const { event, after } = entry;
   if (event === 'errors') return 'errors';
   if (event === 'no-instance') return 'critical';
+  if (event === 'drain-ended') return 'unchecked';
   if (after?.isMaintenance) return 'maintenance';
   if (isLost(entry)) return 'gone';
   const isWanted = event === 'deregistered' || event === 'draining' || (event === 'released' && after === undefined);
@@ -30,7 +32,9 @@ export function entryState(entry: JournalEntry): Mark {
 /** `http: 503`, or for an entry that stands for several: `http: 503; 12 changes since 16:46:10` */
 export function entryCause(entry: JournalEntry, nowMs: number): string {
   const span = spanText(entry, (ms) => exactText(ms, nowMs));
-  return [entry.cause, span].filter((text) => text !== '').join('; ');
+  const health = entry.after?.health ?? 'passing';
+  const under = health !== 'passing' || isWithinDrain(entry) ? `${health} while drained` : '';
+  return [under, entry.cause, span].filter((text) => text !== '').join('; ');
 }
 
 /** `critical`, `deregistered` */
@@ -39,6 +43,7 @@ export function entryWord(entry: JournalEntry): string {
   if (after?.isMaintenance) return 'maintenance';
   if (isUnreadable(entry)) return 'unreadable';
   if (event === 'errors-ended') return 'errors ended';
+  if (event === 'drain-ended') return 'drain ended';
   if (event === 'rules-changed') return 'rules';
   if (event === 'tags-changed') return 'tags';
   if (event === 'alias-changed') return 'alias';
@@ -51,17 +56,4 @@ export function entryWord(entry: JournalEntry): string {
 export function entrySubject({ kind, service, name }: JournalEntry): string {
   if (!namesInstance(kind)) return subjectText({ kind, name });
   return name.startsWith(service) ? name : `${service}/${name}`;
-}
-
-/** All words must occur somewhere in the entry, or be the beginning of its time: `19:22`. */
-export function matchesEntry(entry: JournalEntry, words: string): boolean {
-  const { event, service, name, node, actor, after } = entry;
-  const cause = entry.cause;
-  const text = [event, service, name, node, cause, actor, after?.status ?? ''].join(' ').toLowerCase();
-  return words
-    .toLowerCase()
-    .split(/\s+/)
-    .every(
-      (word) => text.includes(word) || (/^\d\d?:/.test(word) && exactText(entry.atMs, entry.atMs).startsWith(word)),
-    );
 }

@@ -1,14 +1,19 @@
 // What an export, an import or a deletion does with each key of a folder, and how the changes are carried
 // out. ../DESIGN.md has the rules. browser/folder-requests.ts makes the requests.
 
-import { type ChangeOutcome, entryBytesMax, plainBytesMax } from '../../../registry/kv/key-messages.ts';
+import {
+  type ChangeOutcome,
+  entryBytesMax,
+  nameBytesMax,
+  newNameProblem,
+  plainBytesMax,
+} from '../../../registry/kv/key-messages.ts';
 import type { FolderKey } from '../../keys/folder-messages.ts';
 import { utf8Text } from '../../keys/key-name.ts';
 import { bytesText } from './bytes-text.ts';
 import type { FileEntry } from './export-file.ts';
 import { entriesFolder, isWithin, nameBytes } from './key-ids.ts';
 
-export const nameBytesMax = 1_024;
 /** A browser has six connections to a server, and the page needs some of them. */
 const requestsMax = 3;
 
@@ -49,9 +54,8 @@ export function importStep(seen: FolderKey, entry: FileEntry, folder: string): S
   if (!seen.mayChange) return leftOut(seen, notAllowed);
   if (atob(entry.value).length > bytesMax) return leftOut(seen, `a value has at most ${bytesText(bytesMax)}`);
   if (!isEntry && entry.flags !== '0') return leftOut(seen, 'a plain key has no flags');
-  if (isEntry && seen.revision === 0 && /\/\/|\/\.\.?(\/|$)/.test(`/${entry.name}`)) {
-    return leftOut(seen, `Consul's clients cannot read a name with a slash first, or with "//", "." or ".."`);
-  }
+  const problem = seen.revision === 0 ? newNameProblem(entry.name, isEntry) : undefined;
+  if (problem !== undefined) return leftOut(seen, problem);
   return { seen, entry, group: seen.revision === 0 ? 'To create' : 'To replace', state: 'due' };
 }
 

@@ -4,8 +4,7 @@
 import type { ClusterFacts, MemberFacts } from '../../../common/client/member-facts.ts';
 import { type Condition, conditionRank, countStates } from '../../../registry/overview/condition.ts';
 import { letterOf } from '../../../registry/overview/instance-state.ts';
-import type { ServiceRow } from '../../../registry/overview/rows.ts';
-import type { NodeRow } from '../../messages.ts';
+import type { NodeRow, ServiceRow } from '../../../registry/overview/rows.ts';
 import { errorsSentence } from './errors-text.ts';
 import type { Overview } from './overview.ts';
 import type { Route } from './place.ts';
@@ -13,9 +12,9 @@ import { rowCondition } from './row-condition.ts';
 import { short } from './shown-text.ts';
 import { clockText, spanText } from './time-text.ts';
 
-/** `lost`: the server does not answer. `refused`: it needs a token. */
+/** `lost`: the server does not answer. `rereading`: it is back, but does not know the registry yet. `refused`: it needs a token. */
 export interface Connection {
-  readonly state: 'connecting' | 'live' | 'lost' | 'refused';
+  readonly state: 'connecting' | 'live' | 'lost' | 'rereading' | 'refused';
   readonly sinceMs: number;
   readonly problem: string;
   /** The problem is the server's own answer. */
@@ -68,6 +67,10 @@ export function headline({ connection, overview, place, nowMs, isPartial }: Head
     const text = `No connection to ${place} for ${spanText(nowMs - connection.sinceMs)}.`;
     return { ...nothing, tone: 'bad', text, caveat: lastSeen };
   }
+  if (connection.state === 'rereading') {
+    const text = connection.problem === '' ? 'Reading the registry again…' : 'The registry cannot be read.';
+    return { ...nothing, tone: 'bad', text, caveat: `${lastSeen} ${connection.problem}`.trim() };
+  }
   if (latest === undefined) return { ...nothing, tone: 'unknown', text: 'Connecting…' };
   if (latest.freshness === 'loading') {
     const text = latest.problem === undefined ? 'Reading the registry…' : 'The registry cannot be read.';
@@ -89,11 +92,15 @@ export function headline({ connection, overview, place, nowMs, isPartial }: Head
 }
 
 /** The same for a time in the past. */
-export function headlineAt(services: Overview['services'], atMs: number, nowMs: number): Headline {
-  const found = judge({ services, nodes: new Map(), cluster: undefined }, nowMs);
+export function headlineAt(
+  { isPartial, nodes, services }: Pick<Overview, 'nodes' | 'services'> & Pick<HeadlineFacts, 'isPartial'>,
+  atMs: number,
+  nowMs: number,
+): Headline {
+  const found = judge({ services, nodes, cluster: undefined }, nowMs);
   const text =
     services.size === 0
-      ? 'No service was registered.'
+      ? `No service ${isPartial ? 'that you may see ' : ''}was registered.`
       : found.text.replace(/available\.$/, services.size === 1 ? 'was available.' : 'were available.');
   return { ...found, text: `At ${clockText(atMs, nowMs)}: ${text}` };
 }

@@ -3,10 +3,14 @@
 // a mark next to the record.
 
 import type { Hello, InstanceDetails, ServiceDetails } from '../../messages.ts';
+import { listed } from '../../usage/usage-messages.ts';
 import { type AgentAccess, agentCommand } from './agent-command.ts';
+import { counted, namesText } from './usage-text.ts';
 
 export interface OfferedAction {
   readonly name: string;
+  /** What it will do, as a sentence. */
+  readonly effect: string;
   /** On the button that carries it out. */
   readonly confirm: string;
   readonly method: 'PUT' | 'POST';
@@ -49,8 +53,10 @@ export function possibilities(
     return { actions: drains, commands: paths.map((path) => agentCommand(path, access)) };
   }
   if (!may.remove) return { actions: drains, commands: [] };
+  const it = subjectText(service, instance);
   const begin = {
     name: 'Maintenance',
+    effect: `Clients will not get ${it} until somebody ends its maintenance.`,
     confirm: 'Begin maintenance',
     method: 'PUT',
     path: `../${maintenance}`,
@@ -58,6 +64,7 @@ export function possibilities(
   } as const;
   const end = {
     name: isNodeInMaintenance ? `End maintenance of ${node}` : 'End maintenance',
+    effect: `Clients will get ${isNodeInMaintenance ? `the instances on ${node}` : it} again, if the checks pass.`,
     confirm: isNodeInMaintenance ? 'Put all its instances back' : 'Put it back',
     method: 'PUT',
     path: `../${maintenance}`,
@@ -65,12 +72,17 @@ export function possibilities(
   } as const;
   const remove = {
     name: 'Deregister',
+    effect: `The agent will forget ${it}, with its checks.`,
     confirm: `Deregister ${id}`,
     method: 'PUT',
     path: `../${deregister}`,
     isFinal: true,
   } as const;
   return { actions: [...drains, isInMaintenance ? end : begin, remove], commands: [] };
+}
+
+function subjectText(service: string, { id, node }: Subject): string {
+  return `${id} of ${service}${node === '' ? '' : ` on ${node}`}`;
 }
 
 function pathOf(verb: string, service: string, slot: string): string {
@@ -80,18 +92,23 @@ function pathOf(verb: string, service: string, slot: string): string {
 /** Out of the answers on purpose already, or without a record. */
 const undrainable: ReadonlySet<string> = new Set(['maintenance', 'held']);
 
-function drainActions(service: string, { id, slot, state }: Subject): OfferedAction[] {
+function drainActions(service: string, instance: Subject): OfferedAction[] {
+  const [{ id, slot, state }, it] = [instance, subjectText(service, instance)];
   if (state === 'draining') {
     const path = pathOf('resume', service, slot);
-    return [{ name: 'Undo the drain', confirm: 'Put it back', method: 'POST', path, isUndo: true }];
+    const effect = `Clients will get ${it} again, if its checks pass.`;
+    return [{ name: 'Undo the drain', effect, confirm: 'Put it back', method: 'POST', path, isUndo: true }];
   }
   if (undrainable.has(state)) return [];
-  return [{ name: 'Drain', confirm: `Drain ${id}`, method: 'POST', path: pathOf('drain', service, slot) }];
+  const effect = `Clients will not get ${it} until somebody undoes the drain.`;
+  return [{ name: 'Drain', effect, confirm: `Drain ${id}`, method: 'POST', path: pathOf('drain', service, slot) }];
 }
 
-function removal(service: string, { id, slot }: Subject): OfferedAction {
+function removal(service: string, instance: Subject): OfferedAction {
+  const { id, slot } = instance;
   return {
     name: 'Remove',
+    effect: `The record of ${subjectText(service, instance)} will be deleted.`,
     confirm: `Remove ${id}`,
     method: 'POST',
     path: pathOf('remove', service, slot),
@@ -100,9 +117,21 @@ function removal(service: string, { id, slot }: Subject): OfferedAction {
 }
 
 /** The same for all instances of a node, also for those that it registers later. */
-export function nodeAction(node: string, isDrained: boolean): OfferedAction {
-  const path = `data/node/${isDrained ? 'resume' : 'drain'}?${new URLSearchParams({ node })}`;
-  return isDrained
-    ? { name: 'Undo the drain', confirm: 'Put the node back', method: 'POST', path, isUndo: true }
-    : { name: 'Drain', confirm: `Drain all instances on ${node}`, method: 'POST', path };
+export function nodeAction(node: string, isDrained: boolean, instances: number): OfferedAction {
+  const request = {
+    method: 'POST',
+    path: `data/node/${isDrained ? 'resume' : 'drain'}?${new URLSearchParams({ node })}`,
+  } as const;
+  if (isDrained) {
+    const effect = `Clients will get the instances on ${node} again, except those that were drained by themselves.`;
+    return { ...request, name: 'Undo the drain', effect, confirm: 'Put the node back', isUndo: true };
+  }
+  const effect = `Clients will not get the ${counted(instances, 'instance')} on ${node}, or any that it registers later, until somebody undoes the drain.`;
+  return { ...request, name: 'Drain', effect, confirm: `Drain all instances on ${node}` };
+}
+
+/** For an action that leaves these services without an available instance. Empty if there are none. */
+export function lastInstanceText(services: readonly string[]): string {
+  if (services.length === 0) return '';
+  return `This takes the last available instance of ${namesText(listed(services, 5))}. Clients will find none here.`;
 }

@@ -10,6 +10,8 @@ const entriesPrefix = '/rollcall-kv/data/';
 export const entriesFolder: string = keyId('', true);
 /** In the address, it comes before the id of a chosen folder. No id has a dot. */
 export const folderItem = '.folder.';
+/** The form for a new key. The id of a draft that gets another name may follow. */
+export const newItem = '.new.';
 
 export function keyId(name: string, isEntry: boolean): string {
   const bytes = new TextEncoder().encode(isEntry ? entriesPrefix + name : name);

@@ -43,6 +43,7 @@ export function faceOf(node: MapNode, services: Overview['services']): NodeFace 
   }
   const title = node.kind === 'remote' ? short(node.name, 64) : nodeText(node);
   if (node.kind === 'remote') return { title, text: `in ${short(node.datacenter ?? '', 64)}`, look: 'plain' };
+  if (node.kind === 'alias') return { title, text: `alias of ${short(node.target ?? '', 64)}`, look: 'plain' };
   if (node.kind === 'source') return { title, text: 'caller', look: 'plain' };
   // A name whose instances have all expired is missing, but its row says more.
   const row = services.get(node.id);
@@ -73,7 +74,10 @@ export function sizeOf(node: MapNode): Size {
     const chars = Math.max(hostsText(node).length + 1, servicesText(node, groupServicesMax).length);
     return { width: widthOf(92, 6.6 * chars), height: 40 };
   }
-  return { width: widthOf(node.kind === 'missing' ? 124 : 108, 8.2 * nodeText(node).length), height: 46 };
+  return {
+    width: widthOf(node.kind === 'alias' ? 160 : node.kind === 'missing' ? 124 : 108, 8.2 * nodeText(node).length),
+    height: 46,
+  };
 }
 
 /** Equal for drawings that get the same layout. */
@@ -115,7 +119,12 @@ export function tilesOf({ map, search, services }: TileQuestion): Listed<Tile> {
     // Many wrong names must not push out the services.
     .slice(0, search ? tilesMax : tilesMax / 5)
     .map((node) => ({ node, hosts: undefined, rank: fine - 0.5 }));
-  const all = [...registered, ...missing].sort(
+  const aliases = (search ? [...services.values()] : []).flatMap(({ aliases: names = [], name: target }) =>
+    names
+      .filter((name) => name.includes(search!.text.toLowerCase()))
+      .map((name) => ({ node: { id: name, kind: 'alias', name, target } as const, hosts: undefined, rank: fine })),
+  );
+  const all = [...registered, ...missing, ...aliases].sort(
     (a, b) => a.rank - b.rank || (b.hosts ?? 0) - (a.hosts ?? 0) || (a.node.id < b.node.id ? -1 : 1),
   );
   return listed(all, tilesMax);

@@ -51,6 +51,7 @@ const step = 11;
 /** Drawn in a square of `size`; the style sheet says which are filled and which are lines. */
 const shapes: Readonly<Record<Mark, string>> = {
   passing: 'm2 0h4a2 2 0 0 1 2 2v4a2 2 0 0 1-2 2h-4a2 2 0 0 1-2-2v-4a2 2 0 0 1 2-2z',
+  hidden: 'm2.5 2.5h3v3h-3z',
   unchecked: 'm4 .9l3.1 3.1l-3.1 3.1l-3.1-3.1z',
   draining: 'm1.75.75h4.5a1 1 0 0 1 1 1v4.5a1 1 0 0 1-1 1h-4.5a1 1 0 0 1-1-1v-4.5a1 1 0 0 1 1-1z',
   maintenance: 'm1.75.75h4.5a1 1 0 0 1 1 1v4.5a1 1 0 0 1-1 1h-4.5a1 1 0 0 1-1-1v-4.5a1 1 0 0 1 1-1zm.75 3.25h3',

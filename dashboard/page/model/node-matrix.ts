@@ -2,7 +2,9 @@
 
 import { conditionRank } from '../../../registry/overview/condition.ts';
 import { letterOf } from '../../../registry/overview/instance-state.ts';
-import { errorsLetter, type Mark, markLetters, markOfLetter, markSeverity } from './mark-shapes.ts';
+import type { ServiceRow } from '../../../registry/overview/rows.ts';
+import { hasWord, wordsOf } from './filter.ts';
+import { type Mark, markLetters, markOfLetter, markSeverity } from './mark-shapes.ts';
 import type { Overview } from './overview.ts';
 import { rowCondition } from './row-condition.ts';
 import { worstFirst } from './steady-order.ts';
@@ -18,7 +20,7 @@ export interface NodeMatrix {
     readonly address: string;
     /** When its agent fell silent; undefined while it is alive. */
     readonly goneMs: number | undefined;
-    /** Named by instances only: no agent has registered it. */
+    /** False if only instances or a drain name it. */
     readonly hasAgent: boolean;
     readonly zone: string;
     readonly labels: readonly string[];
@@ -38,13 +40,13 @@ export function nodeMatrix({ services, nodes }: Pick<Overview, 'services' | 'nod
   for (const name of nodes.keys()) found.set(name, { answered: 0, total: 0, cells: new Map() });
   for (const row of services.values()) {
     const { label, nodes: places } = row;
-    const [states, tolerated] = [markLetters(row), new Set(row.tolerated)];
+    const [states, isAnswered] = [markLetters(row), answeredIn(row)];
     for (const [index, name] of places.entries()) {
       const node = found.get(name) ?? { answered: 0, total: 0, cells: new Map() };
       found.set(name, node);
       const letter = states[index]!;
       node.total++;
-      if (answeredLetters.has(letter) || tolerated.has(index)) node.answered++;
+      if (isAnswered(index)) node.answered++;
       node.cells.set(label, (node.cells.get(label) ?? '') + letter);
     }
   }
@@ -55,7 +57,7 @@ export function nodeMatrix({ services, nodes }: Pick<Overview, 'services' | 'nod
       name,
       address: node?.address ?? '',
       goneMs: node?.gone,
-      hasAgent: node !== undefined,
+      hasAgent: node !== undefined && !node.isAbsent,
       zone: node?.zone ?? '',
       labels: node?.labels ?? [],
       isDrained: node?.isDrained === true,
@@ -81,12 +83,9 @@ export function nodeMatrix({ services, nodes }: Pick<Overview, 'services' | 'nod
 /** Each word must occur in the name, address, zone, release or state of the node, or in one of its labels or services. */
 export function matchesNode(row: NodeMatrix['rows'][number], release: string, search: string): boolean {
   const { address, cells, goneMs, isDrained, labels, name, zone } = row;
-  const states = [goneMs !== undefined && 'failed', isDrained && 'drained'].filter(Boolean);
-  const text = [name, address, zone, release, ...labels, ...states, ...cells.keys()].join(' ').toLowerCase();
-  return search
-    .toLowerCase()
-    .split(/\s+/)
-    .every((word) => text.includes(word));
+  const states = [goneMs === undefined ? '' : 'failed', isDrained ? 'drained' : ''];
+  const texts = [name, address, zone, release, ...labels, ...states, ...cells.keys()];
+  return wordsOf(search).every((word) => hasWord(texts, word));
 }
 
 /** The worst state of a cell, and how many have it: `1/2`, `2` if all do, empty for one instance. */
@@ -98,8 +97,20 @@ export function cellOf(letters: string): { readonly worst: Mark; readonly count:
   return { worst, count: concerned === 1 ? '' : String(concerned) };
 }
 
-/** Those that are held are answered as well. */
-const answeredLetters: ReadonlySet<string> = new Set([letterOf('passing'), letterOf('held'), errorsLetter]);
+/** Whether clients get the instance at a position of the row. Those that are held are answered as well. */
+function answeredIn({ states, tolerated }: ServiceRow): (index: number) => boolean {
+  const others = new Set(tolerated);
+  return (index) => states[index] === letterOf('passing') || states[index] === letterOf('held') || others.has(index);
+}
+
+/** The names of the services whose available instances are all on this node. */
+export function onlyOn(services: Overview['services'], node: string): readonly string[] {
+  return [...services.values()].flatMap((row) => {
+    const isAnswered = answeredIn(row);
+    const here = row.nodes.filter((name, index) => name === node && isAnswered(index)).length;
+    return here > 0 && here === row.answered ? row.name : [];
+  });
+}
 
 /** How many nodes there are, also of those that only instances name. */
 export function countNodes({ services, nodes }: Pick<Overview, 'services' | 'nodes'>): number {

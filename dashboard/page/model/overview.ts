@@ -1,8 +1,8 @@
 // What the page knows: the sum of the updates that it has received. Pure.
 
 import type { ClusterFacts } from '../../../common/client/member-facts.ts';
-import type { ServiceRow, Timeline } from '../../../registry/overview/rows.ts';
-import type { NodeRow, SiteFacts, Update } from '../../messages.ts';
+import type { NodeRow, ServiceRow, Timeline } from '../../../registry/overview/rows.ts';
+import type { SiteFacts, Update } from '../../messages.ts';
 
 export interface Overview {
   readonly services: ReadonlyMap<string, ServiceRow>;

@@ -51,12 +51,14 @@ export function nodeText(node: MapNode): string {
   return short(node.datacenter === undefined ? node.name : `${node.name} in ${node.datacenter}`, 2 * nameCharsMax);
 }
 
-/** `DNS · tag v2 · dc1` */
-export function demandText({ datacenter, how, tags }: CallerRow): string {
+/** `DNS · as basket · tag v2 · dc1` */
+export function demandText({ alias, datacenter, how, tags }: CallerRow): string {
   const named = { ...tags, first: tags.first.map((tag) => (tag === '' ? 'any' : tag)) };
   const isPlain = tags.first.every((tag) => tag === '');
   const tagsText = isPlain ? '' : `${tags.total === 1 ? 'tag' : 'tags'} ${namesText(named)}`;
-  return [ways[how], tagsText, short(datacenter, nameCharsMax)].filter((text) => text !== '').join(' · ');
+  return [ways[how], alias ? `as ${short(alias, nameCharsMax)}` : '', tagsText, short(datacenter, nameCharsMax)]
+    .filter((text) => text !== '')
+    .join(' · ');
 }
 
 /** Sentences about what the reports of hosts cannot say. */

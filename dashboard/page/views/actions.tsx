@@ -4,25 +4,25 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { InstanceDetails, ServiceDetails } from '../../messages.ts';
-import { ask } from '../browser/server.ts';
+import { useChange } from '../browser/change.ts';
 import { agentAccess, hello } from '../browser/state.ts';
 import { agentCommandNote } from '../model/agent-command.ts';
-import { type OfferedAction, possibilities } from '../model/instance-actions.ts';
+import { lastInstanceText, type OfferedAction, possibilities } from '../model/instance-actions.ts';
 import { line } from '../model/shown-text.ts';
 import { Command } from './command.tsx';
+import { Confirm } from './confirm.tsx';
 
 export interface ActionsProps {
-  readonly service: string;
+  readonly details: ServiceDetails;
   readonly instance: InstanceDetails;
-  readonly may: ServiceDetails['may'];
 }
 
-export function Actions({ service, instance, may }: ActionsProps) {
+export function Actions({ details: { available, may, name: service }, instance }: ActionsProps) {
   if (hello.value === undefined) return null;
   const { actions, commands } = possibilities(hello.value, service, instance, agentAccess.value, may);
   if (actions.length + commands.length === 0) return null;
   return (
-    <ConfirmedActions actions={actions}>
+    <ConfirmedActions actions={actions} lastOf={instance.isAvailable && available === 1 ? [service] : []}>
       {commands.length === 0 ? null : (
         <details>
           <summary>Maintenance or removal: on {line(instance.node)}</summary>
@@ -38,48 +38,51 @@ export function Actions({ service, instance, may }: ActionsProps) {
 
 interface ConfirmedActionsProps {
   readonly actions: readonly OfferedAction[];
+  /** The services that have no available instance besides the subject. */
+  readonly lastOf: readonly string[];
   readonly children?: ComponentChildren;
 }
 
-export function ConfirmedActions({ actions, children }: ConfirmedActionsProps) {
-  const [chosen, choose] = useState<OfferedAction | undefined>(undefined);
-  const [problem, setProblem] = useState('');
-  const box = useRef<HTMLDivElement>(null);
-  const hasChosen = useRef(false);
-  hasChosen.current ||= chosen !== undefined;
+export function ConfirmedActions({ actions, children, lastOf }: ConfirmedActionsProps) {
+  const [chosenPath, choose] = useState<string | undefined>(undefined);
+  // The question ends when somebody else has done the same.
+  const chosen = actions.find(({ path }) => path === chosenPath);
+  const { isBusy, problem, send } = useChange(chosenPath);
+  const question = useRef<HTMLFormElement>(null);
   useEffect(() => {
-    // The button that had the focus is gone: the keyboard goes on with what replaced it.
-    if (document.activeElement !== document.body || !hasChosen.current) return;
-    box.current?.querySelector<HTMLElement>(chosen?.isFinal ? '[type="button"]' : 'input, button')?.focus();
-  }, [chosen]);
+    if (chosen !== undefined) question.current?.querySelector<HTMLElement>('input, [type="button"]')?.focus();
+    else if (chosenPath !== undefined) choose(undefined);
+  }, [chosen?.path]);
   const run = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
     const reason = new FormData(event.currentTarget as HTMLFormElement).get('reason');
     const { method, path } = chosen!;
-    try {
-      await ask(reason === null ? path : `${path}&reason=${encodeURIComponent(String(reason))}`, { method });
+    if (await send(reason === null ? path : `${path}&reason=${encodeURIComponent(String(reason))}`, method))
       choose(undefined);
-      setProblem('');
-    } catch (error) {
-      setProblem(error instanceof Error ? error.message : String(error));
-    }
   };
+  const warning = chosen === undefined || chosen.isUndo ? '' : lastInstanceText(lastOf);
   return (
-    <div ref={box} class="actions">
+    <div class="actions">
       {chosen === undefined ? (
         actions.map((action) => (
-          <button key={action.name} type="button" onClick={() => choose(action)}>
+          <button key={action.name} type="button" onClick={() => choose(action.path)}>
             {action.name}…
           </button>
         ))
       ) : (
-        <form onSubmit={(event) => void run(event)}>
+        <form ref={question} aria-label={line(chosen.effect)} onSubmit={(event) => void run(event)}>
+          <p>{line(chosen.effect)}</p>
+          {warning === '' ? null : (
+            <p class="wrong" role="alert">
+              {warning}
+            </p>
+          )}
           {chosen.takesReason === true ? (
             <input name="reason" aria-label="Reason" placeholder="Reason, for others" autocomplete="off" />
           ) : null}
-          <button type="submit" class={chosen.isFinal === true ? 'final' : ''}>
+          <Confirm look={chosen.isFinal || warning !== '' ? 'final' : undefined} isBusy={isBusy}>
             {line(chosen.confirm)}
-          </button>
+          </Confirm>
           <button type="button" onClick={() => choose(undefined)}>
             Cancel
           </button>

@@ -1,23 +1,27 @@
 // The callers of one service. A caller is a host; one service is named only on evidence.
 
 import type { CallerRow, ServiceCallers, UsageLimits } from '../../usage/usage-messages.ts';
+import { linkTo } from '../browser/address.ts';
 import { usePolled } from '../browser/polled.ts';
 import { nowMs } from '../browser/state.ts';
-import { hashOf } from '../model/place.ts';
 import { line } from '../model/shown-text.ts';
 import { clockText } from '../model/time-text.ts';
 import { demandText, limitsText, servicesText } from '../model/usage-text.ts';
+import { Nothing, Unknown } from './notes.tsx';
 
 const periodMs = 5_000;
 
 export function Callers({ label }: { readonly label: string }) {
-  const { data, problem } = usePolled<ServiceCallers>(`data/callers/${encodeURIComponent(label)}`, periodMs);
+  const loaded = usePolled<ServiceCallers>(`data/callers/${encodeURIComponent(label)}`, periodMs);
+  const { data } = loaded;
   const { first = [], total = 0 } = data?.callers ?? {};
   return (
     <>
       <h3>Callers</h3>
-      {problem === '' ? null : <p class="note wrong">{line(problem)}</p>}
-      {data !== undefined && total === 0 ? <p class="note">No host of this datacenter has reported a use.</p> : null}
+      <Unknown of={loaded} />
+      {data !== undefined && total === 0 ? (
+        <Nothing none="No host of this datacenter has reported a use." what="callers" />
+      ) : null}
       {total === 0 ? null : (
         <ol class="callers" aria-label="Callers">
           {first.map((row, index) => (
@@ -32,7 +36,7 @@ export function Callers({ label }: { readonly label: string }) {
       ) : null}
       {data === undefined ? null : <Limits limits={data.limits} />}
       <p class="note">
-        <a class="link" href={hashOf({ view: 'map', item: label })}>
+        <a class="link" href={linkTo({ view: 'map', item: label })}>
           See on the map what depends on it
         </a>
       </p>

@@ -20,6 +20,7 @@ const names: Readonly<Record<ChainLink['link'], string>> = {
 
 /** The step that such an instance has not passed. */
 const calmLinks: Partial<Record<InstanceState, ChainLink['link']>> = {
+  hidden: 'answered',
   unchecked: 'checks',
   draining: 'maintenance',
   maintenance: 'maintenance',
@@ -29,14 +30,14 @@ interface ChainProps {
   readonly chain: readonly ChainLink[];
   /** What keeps an instance out of the answers without being a failure. */
   readonly state: InstanceState;
-  /** A split hides it on purpose, so it has the mark of a drain. */
+  /** A split hides it on purpose, so it has not failed. */
   readonly isHidden: boolean;
   /** A button below does what the advice says. */
   readonly canUndo: boolean;
 }
 
 export function Chain({ chain, state: own, isHidden, canUndo }: ChainProps) {
-  const [whole, calmWord] = isHidden ? (['draining', 'hidden'] as const) : [own, own];
+  const whole = isHidden ? 'hidden' : own;
   const calmLink = calmLinks[whole];
   const isCalm = ({ link, state }: ChainLink): boolean =>
     calmLink !== undefined && state === 'broken' && (link === calmLink || link === 'answered');
@@ -47,7 +48,7 @@ export function Chain({ chain, state: own, isHidden, canUndo }: ChainProps) {
         const mark = isCalm(step) ? whole : states[state];
         return (
           <li key={link} class={isCalm(step) ? `calm ${whole}` : state}>
-            <StepMark state={mark} word={isCalm(step) ? calmWord : state} />
+            <StepMark state={mark} word={isCalm(step) ? whole : state} />
             <b>{names[link]}</b>
             <span class="evidence">
               <Evidence text={line(withClockTimes(evidence))} />

@@ -1,53 +1,37 @@
 // What happened, latest first, with who did it and why.
 
-import { signal, useSignalEffect } from '@preact/signals';
+import { useRef, useState } from 'preact/hooks';
 import { type JournalEntry, namesInstance } from '../../../registry/records/journal/journal-entry.ts';
-import { Loader } from '../browser/loaded.ts';
-import { chosenMs, eventFilter, goTo, isUnkept, nowMs, place, signIns, timeline } from '../browser/state.ts';
+import type { FoundEvents } from '../../messages.ts';
+import { amend, linkTo, place } from '../browser/address.ts';
+import { usePolled, useSettled } from '../browser/polled.ts';
+import { chosenMs, filterText, isUnkept, nowMs, timeline } from '../browser/state.ts';
 import { entryGroups } from '../model/entry-groups.ts';
 import { withoutFlapping } from '../model/entry-runs.ts';
-import { entryCause, entryState, entrySubject, entryWord, matchesEntry } from '../model/entry-text.ts';
-import { hashOf } from '../model/place.ts';
+import { entryCause, entryState, entrySubject, entryWord } from '../model/entry-text.ts';
 import { line } from '../model/shown-text.ts';
 import { exactText } from '../model/time-text.ts';
+import { FilterField } from './filter-field.tsx';
 import { StateWord } from './marks.tsx';
-
-const loader = new Loader<readonly JournalEntry[]>();
-const isPaused = signal(false);
-signIns.subscribe(() => {
-  loader.load('');
-  isPaused.value = false;
-});
+import { Nothing, Unknown } from './notes.tsx';
 
 export function Events() {
-  useSignalEffect(() => {
-    // A new timeline means new entries.
-    const atMs = chosenMs.value;
-    if (timeline.value === undefined || (isPaused.value && atMs === undefined)) return;
-    loader.load(atMs === undefined ? 'data/events' : `data/events?until=${endOfMinute(atMs)}`);
-  });
-  const { data, problem } = loader.state.value;
-  const entries = withoutFlapping((data ?? []).filter((entry) => matchesEntry(entry, eventFilter.value)));
+  const [isPaused, setPaused] = useState(false);
+  // A new timeline means new entries.
+  const shownTimeline = useRef(timeline.value);
+  if (!isPaused) shownTimeline.current = timeline.value;
+  const [words, atMs] = [useSettled(filterText.value.trim()), chosenMs.value];
+  const query = new URLSearchParams({ words, offset: String(-60_000 * new Date().getTimezoneOffset()) });
+  if (atMs !== undefined) query.set('until', String(endOfMinute(atMs)));
+  const loaded = usePolled<FoundEvents>(`data/events?${query}`, undefined, shownTimeline.current);
+  const { entries = [], startMs, total = 0 } = loaded.data ?? {};
+  const searched = startMs === undefined ? '' : ` since ${exactText(startMs, nowMs.value)}, when the journal begins`;
   return (
     <section class="events" aria-label="Events">
       <div class="filter">
-        <input
-          type="search"
-          aria-label="Filter events"
-          placeholder="Filter: cart-2  host-3  deregistered"
-          value={eventFilter.value}
-          onInput={(event) => {
-            eventFilter.value = event.currentTarget.value;
-          }}
-        />
-        <button
-          type="button"
-          aria-pressed={isPaused.value}
-          onClick={() => {
-            isPaused.value = !isPaused.value;
-          }}
-        >
-          {isPaused.value ? 'Continue' : 'Pause'}
+        <FilterField aria-label="Filter events" placeholder="Filter: service:cart  node:host-3  expired" />
+        <button type="button" aria-pressed={isPaused} onClick={() => setPaused(!isPaused)}>
+          {isPaused ? 'Continue' : 'Pause'}
         </button>
       </div>
       {isUnkept.value ? (
@@ -56,15 +40,21 @@ export function Events() {
           authentication, a few hosts need the right: <code>rollcall auth setup --keeper NODE,NODE,NODE</code>.
         </p>
       ) : null}
-      {problem === '' ? null : <p class="note wrong">{line(problem)}</p>}
-      {data !== undefined && entries.length === 0 ? (
-        <p class="note">{data.length === 0 ? 'Nothing has been recorded.' : 'No event matches.'}</p>
+      <Unknown of={loaded} />
+      {loaded.data?.total === 0 ? (
+        <Nothing none={words === '' ? 'Nothing has been recorded.' : `No event matches${searched}.`} what="events" />
       ) : null}
       <ol>
-        {entryGroups(entries).map((group) => (
+        {entryGroups(withoutFlapping(entries)).map((group) => (
           <Entry key={keyOf(group[0]!)} entry={group[0]!} others={group.slice(1)} />
         ))}
       </ol>
+      {total > entries.length ? (
+        <p class="note">
+          These are the latest {entries.length} of {total.toLocaleString('en')} events. The filter and the time slider
+          find the others.
+        </p>
+      ) : null}
     </section>
   );
 }
@@ -79,8 +69,8 @@ function keyOf({ atMs, revision, kind, service, slot, name }: JournalEntry): str
 
 /** All services at that time; the details of a service stay open. */
 function showAt(atMs: number): void {
-  if (place.value.view === 'events') location.hash = hashOf({ view: 'services', item: '' });
-  goTo(atMs);
+  if (place.value.view === 'events') location.hash = linkTo({ view: 'services', item: '', at: atMs });
+  else amend({ at: atMs });
 }
 
 interface EntryProps {

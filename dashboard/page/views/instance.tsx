@@ -1,9 +1,8 @@
 // One instance in the details of its service: a line, and below it the steps into the answers.
 
-import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { InstanceDetails } from '../../messages.ts';
-import { type DrainedInstance, followDrain } from '../browser/follow-drain.ts';
-import { Loader } from '../browser/loaded.ts';
+import { amend, place as route } from '../browser/address.ts';
+import { usePolled } from '../browser/polled.ts';
 import { agentAccess, hello, nowMs } from '../browser/state.ts';
 import { errorsText } from '../model/errors-text.ts';
 import { possibilities } from '../model/instance-actions.ts';
@@ -11,23 +10,24 @@ import { line, lines } from '../model/shown-text.ts';
 import { clockText, spanText } from '../model/time-text.ts';
 import { Actions, type ActionsProps } from './actions.tsx';
 import { Chain } from './chain.tsx';
+import { DrainProgress } from './drain-progress.tsx';
 import { StateWord } from './marks.tsx';
 
-interface InstanceProps extends ActionsProps {
-  /** Open from the start; after that, only the user opens and closes it. */
-  readonly startsOpen: boolean;
-}
-
-export function Instance({ service, instance, may, startsOpen }: InstanceProps) {
+export function Instance({ details, instance }: ActionsProps) {
   const { id, node, state, errors, problem, place, tags, weight, zone } = instance;
   const since = errors?.since ?? instance.since;
-  const [isOpen, setOpen] = useState(startsOpen);
+  const isOpen = route.value.instance === instance.slot;
+  const toggle = (event: Event): void => {
+    event.preventDefault();
+    amend({ instance: isOpen ? undefined : instance.slot });
+  };
   return (
     <li>
-      <details open={isOpen} onToggle={(event) => setOpen(event.currentTarget.open)}>
-        <summary>
+      <details open={isOpen}>
+        {/* biome-ignore lint/a11y/noStaticElementInteractions: a summary is a button */}
+        <summary onClick={toggle}>
           {instance.isHidden && state === 'passing' && errors === undefined ? (
-            <StateWord state="draining" word="hidden" />
+            <StateWord state="hidden" />
           ) : (
             <StateWord state={errors === undefined ? state : 'errors'} />
           )}
@@ -57,13 +57,14 @@ export function Instance({ service, instance, may, startsOpen }: InstanceProps) 
           {problem === '' ? null : <span class="problem">{line(problem)}</span>}
           {errors === undefined ? null : <span class="proxy-errors">{errorsText(state, errors)}</span>}
         </summary>
-        {isOpen ? <Steps may={may} service={service} instance={instance} /> : null}
+        {isOpen ? <Steps details={details} instance={instance} /> : null}
       </details>
     </li>
   );
 }
 
-function Steps({ service, instance, may }: ActionsProps) {
+function Steps({ details, instance }: ActionsProps) {
+  const { may, name: service } = details;
   const { state, chain } = instance;
   const { actions } =
     hello.value === undefined ? { actions: [] } : possibilities(hello.value, service, instance, agentAccess.value, may);
@@ -71,10 +72,10 @@ function Steps({ service, instance, may }: ActionsProps) {
   return (
     <>
       <Chain chain={chain} state={state} isHidden={instance.isHidden === true} canUndo={canUndo} />
-      {state === 'draining' ? <DrainProgress service={service} slot={instance.slot} /> : null}
+      {state === 'draining' ? <DrainProgress of={{ service, slot: instance.slot }} /> : null}
       <Checks instance={instance} />
       <Facts instance={instance} />
-      <Actions may={may} service={service} instance={instance} />
+      <Actions details={details} instance={instance} />
     </>
   );
 }
@@ -82,6 +83,7 @@ function Steps({ service, instance, may }: ActionsProps) {
 function Facts({ instance }: { readonly instance: InstanceDetails }) {
   const { place, ports, tags, meta, weight, priority, foreignLayout, origin, lastChange } = instance;
   const facts: (readonly [string, string])[] = [['Address', place]];
+  if (instance.checkUrls.length > 0) facts.push(['Checked at', instance.checkUrls.join('  ')]);
   if (ports !== undefined) facts.push(['Ports', ports.join('  ')]);
   if (tags.length > 0) facts.push(['Tags', tags.join('  ')]);
   if (weight !== 1) facts.push(['Weight', String(weight)]);
@@ -111,23 +113,20 @@ function Facts({ instance }: { readonly instance: InstanceDetails }) {
 type AgentChecks = Readonly<Record<string, { readonly Output: string }>>;
 
 /**
- * What the steps of an instance leave out of its checks: their notes, and output of several lines. The registry has
+ * What the steps of an instance leave out of its checks: their names and notes, and output of several lines. The registry has
  * only one line from an agent, so the page of that agent asks it for the rest.
  */
 function Checks({ instance: { id, node, checks, isPermanent, origin } }: { readonly instance: InstanceDetails }) {
-  const loader = useMemo(() => new Loader<AgentChecks>(), []);
   const isOwn = hello.value?.role === 'agent' && hello.value.name === node;
   const outputs = checks.map(({ output }) => output).join('');
-  useEffect(() => {
-    const filter = encodeURIComponent(`ServiceID == ${JSON.stringify(id)}`);
-    loader.load(isOwn && outputs !== '' ? `../v1/agent/checks?filter=${filter}` : '');
-  }, [id, isOwn, outputs]);
-  const known = loader.state.value.data ?? {};
-  const shown = checks.flatMap((check) => {
+  const filter = encodeURIComponent(`ServiceID == ${JSON.stringify(id)}`);
+  const path = isOwn && outputs !== '' ? `../v1/agent/checks?filter=${filter}` : '';
+  const known = usePolled<AgentChecks>(path, undefined, outputs).data ?? {};
+  const shown = checks.map((check) => {
     // The API puts the id of the service before that of a check from a file.
     const whole = (known[check.id] ?? known[`service:${id}:${check.id}`])?.Output ?? check.output;
     const output = check.output !== '' && whole.trim().includes('\n') ? whole.trim() : '';
-    return output === '' && check.notes === '' ? [] : [{ ...check, output }];
+    return { ...check, output };
   });
   const isElsewhere = !isOwn && !isPermanent && origin === undefined && node !== '' && outputs !== '';
   if (shown.length === 0 && !isElsewhere) return null;
@@ -135,11 +134,10 @@ function Checks({ instance: { id, node, checks, isPermanent, origin } }: { reado
     <dl class="meta checks">
       {shown.map((check) => (
         <div key={check.id}>
-          <dt title={line(check.id)}>
-            <bdi>{check.id === `service:${id}` ? 'Check' : line(check.id)}</bdi>
-          </dt>
+          <dt>Check</dt>
           <dd>
-            <bdi>{lines(check.notes)}</bdi>
+            <bdi title={line(check.id)}>{line(check.name)}</bdi> <StateWord state={check.status} />
+            {check.notes === '' ? null : <p>{lines(check.notes)}</p>}
             {check.output === '' ? null : <pre>{lines(check.output)}</pre>}
           </dd>
         </div>
@@ -153,20 +151,5 @@ function Checks({ instance: { id, node, checks, isPermanent, origin } }: { reado
         </div>
       ) : null}
     </dl>
-  );
-}
-
-/** When nobody gets a drained instance any more, so that it can be stopped without an error for any client. */
-function DrainProgress({ service, slot }: DrainedInstance) {
-  const [text, setText] = useState('');
-  useEffect(() => {
-    const own = new AbortController();
-    void followDrain({ service, slot }, own.signal, setText);
-    return () => own.abort();
-  }, [service, slot]);
-  return (
-    <p class="drain" role="status">
-      {text}
-    </p>
   );
 }

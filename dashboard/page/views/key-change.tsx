@@ -5,17 +5,19 @@ import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { KeyDetails } from '../../../registry/kv/key-messages.ts';
+import { linkTo } from '../browser/address.ts';
 import { type Draft, drafts, isWork, setDraft } from '../browser/drafts.ts';
 import type * as KeyEditor from '../browser/key-editor.ts';
 import type { Editor } from '../browser/key-editor.ts';
-import { problemText, sendDraft } from '../browser/key-requests.ts';
-import { Declined, Refused } from '../browser/server.ts';
+import { sendDraft } from '../browser/key-requests.ts';
+import { Declined, problemText, Refused } from '../browser/server.ts';
 import { isSame } from '../model/key-content.ts';
-import { keyName } from '../model/key-ids.ts';
+import { keyName, newItem } from '../model/key-ids.ts';
 import type { Format } from '../model/value-check.ts';
-import { Alert } from './alert.tsx';
+import { Confirm } from './confirm.tsx';
 import { KeyConflict } from './key-conflict.tsx';
 import { KeyDiff, valueText } from './key-diff.tsx';
+import { Alert } from './notes.tsx';
 
 const formats: readonly Format[] = ['text', 'JSON', 'YAML'];
 const words = {
@@ -104,6 +106,7 @@ export function KeyChange({ details, draft, end, id, read }: KeyChangeProps) {
         <KeyConflict key={`to ${revision}`} id={id} draft={draft} details={details} end={end} />
       ) : isTyping ? (
         <Typing
+          id={id}
           draft={draft}
           format={format}
           update={update}
@@ -113,15 +116,10 @@ export function KeyChange({ details, draft, end, id, read }: KeyChangeProps) {
       ) : isChecking ? null : (
         <Review draft={draft} details={details} warning={mistake && `This is not valid ${format}: ${mistake}`}>
           {isSame(before, after) ? null : (
-            <button
-              type="button"
-              class={kind === 'delete' || mistake ? 'final' : 'main'}
-              aria-disabled={isBusy}
-              onClick={() => void save()}
-            >
+            <Confirm look={kind === 'delete' || mistake ? 'final' : 'main'} isBusy={isBusy} onClick={() => void save()}>
               {words[kind].verb}
               {mistake ? ' anyway' : ''}
-            </button>
+            </Confirm>
           )}
           <button
             type="button"
@@ -138,6 +136,7 @@ export function KeyChange({ details, draft, end, id, read }: KeyChangeProps) {
 }
 
 interface TypingProps {
+  readonly id: string;
   readonly draft: Draft;
   readonly format: Format;
   readonly update: (fields: Partial<Draft>) => void;
@@ -145,7 +144,7 @@ interface TypingProps {
   readonly discard: () => void;
 }
 
-function Typing({ discard, draft, find, format, update }: TypingProps) {
+function Typing({ discard, draft, find, format, id, update }: TypingProps) {
   const [isAsked, setAsked] = useState(false);
   useEffect(() => setAsked(false), [draft.after]);
   return (
@@ -153,13 +152,15 @@ function Typing({ discard, draft, find, format, update }: TypingProps) {
       <button type="button" class="main" onClick={() => update({ isReviewed: true })}>
         Review…
       </button>
-      <button
-        type="button"
-        class={isAsked ? 'final' : ''}
-        onClick={() => (isAsked || !isWork(draft) ? discard() : setAsked(true))}
-      >
-        {isAsked ? 'Discard my text' : 'Cancel'}
+      <button type="button" onClick={() => (isWork(draft) ? setAsked(!isAsked) : discard())}>
+        {isAsked ? 'Keep typing' : 'Cancel'}
       </button>
+      {isAsked ? (
+        <Confirm look="final" onClick={discard}>
+          Discard my text
+        </Confirm>
+      ) : null}
+      {draft.before === null ? <a href={linkTo({ view: 'keys', item: `${newItem}${id}` })}>Rename…</a> : null}
       <button type="button" onClick={find}>
         Find
       </button>

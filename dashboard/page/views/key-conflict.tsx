@@ -4,10 +4,12 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { KeyDetails } from '../../../registry/kv/key-messages.ts';
 import { type Draft, setDraft } from '../browser/drafts.ts';
-import { problemText, wholeValue } from '../browser/key-requests.ts';
+import { wholeValue } from '../browser/key-requests.ts';
+import { problemText } from '../browser/server.ts';
 import { type Content, isSame } from '../model/key-content.ts';
 import { lineMerge } from '../model/line-merge.ts';
 import { line } from '../model/shown-text.ts';
+import { Confirm } from './confirm.tsx';
 import { KeyDiff } from './key-diff.tsx';
 import { editText } from './key-history.tsx';
 
@@ -74,9 +76,7 @@ export function KeyConflict({ details: { current, edits }, draft, end, id }: Key
             {after === null ? 'Delete it anyway…' : 'Keep only mine…'}
           </button>
         )}
-        <button type="button" onClick={() => end('Nothing was changed.')}>
-          Discard mine
-        </button>
+        <Confirm onClick={() => end('Nothing was changed.')}>Discard mine</Confirm>
       </p>
     </div>
   );

@@ -2,16 +2,18 @@
 
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { linkTo } from '../browser/address.ts';
 import { type Job, job, type Review, review, startJob, type Wish } from '../browser/folder-requests.ts';
-import { problemText, saveFile } from '../browser/key-requests.ts';
+import { saveFile } from '../browser/key-requests.ts';
+import { problemText } from '../browser/server.ts';
 import { keyAccess } from '../browser/state.ts';
 import { bytesText } from '../model/bytes-text.ts';
 import { exportText, folderLimits, keysText } from '../model/export-file.ts';
 import { entriesFolder, folderItem, isWithin, keyName } from '../model/key-ids.ts';
-import { hashOf } from '../model/place.ts';
-import { Alert } from './alert.tsx';
+import { Confirm } from './confirm.tsx';
 import { FolderSteps } from './folder-steps.tsx';
 import { KeyName } from './key-name.tsx';
+import { Alert } from './notes.tsx';
 
 const rootNames: ReadonlyMap<string, string> = new Map([
   [entriesFolder, "Consul's KV"],
@@ -41,7 +43,7 @@ export function ChosenFolder({ id }: { readonly id: string }): JSX.Element {
         <h2 ref={title} tabIndex={-1}>
           {rootNames.get(id) ?? <KeyName id={id} />}
         </h2>
-        <a class="close" href={hashOf({ view: 'keys', item: '' })}>
+        <a class="close" href={linkTo({ view: 'keys', item: '' })}>
           Close
         </a>
       </header>
@@ -52,7 +54,7 @@ export function ChosenFolder({ id }: { readonly id: string }): JSX.Element {
       {current?.folder === id ? (
         <Progress current={current} />
       ) : current !== undefined ? (
-        <a class="link" href={hashOf({ view: 'keys', item: folderItem + current.folder })}>
+        <a class="link" href={linkTo({ view: 'keys', item: folderItem + current.folder })}>
           First finish the work on another folder.
         </a>
       ) : wish === undefined ? (
@@ -139,9 +141,9 @@ function Reviewed({ choose, id, wish }: ReviewedProps): JSX.Element {
       {due.length === 0 ? null : <p class="note">{notes[verb]}</p>}
       <p class="buttons">
         {due.length === 0 ? null : (
-          <button type="button" class={verb === 'Delete' ? 'final' : 'main'} onClick={confirm}>
+          <Confirm look={verb === 'Delete' ? 'final' : 'main'} onClick={confirm}>
             {action}
-          </button>
+          </Confirm>
         )}
         <button type="button" onClick={() => choose(undefined)}>
           Cancel

@@ -2,15 +2,16 @@
 
 import { useEffect, useState } from 'preact/hooks';
 import type { KeyDetails, KeyEdit, KeyValueText } from '../../../registry/kv/key-messages.ts';
-import { problemText, wholeValue } from '../browser/key-requests.ts';
-import { ask, askJson } from '../browser/server.ts';
+import { wholeValue } from '../browser/key-requests.ts';
+import { ask, askJson, problemText } from '../browser/server.ts';
 import { nowMs } from '../browser/state.ts';
 import { jsonLayout } from '../model/json-layout.ts';
 import type { Content } from '../model/key-content.ts';
 import { line } from '../model/shown-text.ts';
 import { exactText } from '../model/time-text.ts';
-import { Alert } from './alert.tsx';
+import { Confirm } from './confirm.tsx';
 import { KeyDiff } from './key-diff.tsx';
+import { Alert } from './notes.tsx';
 
 const timeoutMs = 30_000;
 
@@ -127,9 +128,9 @@ function Purge({ purge }: { readonly purge: () => void }) {
           {isAsking ? 'Cancel' : 'Purge earlier values…'}
         </button>
         {isAsking ? (
-          <button type="button" onClick={purge}>
+          <Confirm look="final" onClick={purge}>
             Purge
-          </button>
+          </Confirm>
         ) : null}
       </p>
     </>

@@ -5,12 +5,14 @@ import { signal } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { entriesMax, searchCharsMax } from '../../keys/folder-messages.ts';
-import { useKeyList, useSettled } from '../browser/key-lists.ts';
-import { hello, place, signIns } from '../browser/state.ts';
+import { linkTo, place } from '../browser/address.ts';
+import { useKeyList } from '../browser/key-lists.ts';
+import { useSettled } from '../browser/polled.ts';
+import { filterText, hello, signIns } from '../browser/state.ts';
 import { keysText } from '../model/export-file.ts';
 import { entriesFolder, folderItem, isKeyId, isWithin, keyId } from '../model/key-ids.ts';
-import { hashOf } from '../model/place.ts';
 import { line } from '../model/shown-text.ts';
+import { FilterField } from './filter-field.tsx';
 import { KeyName } from './key-name.tsx';
 
 /** A folder that somebody went to by its name. It is a root of its own. */
@@ -23,26 +25,14 @@ const registryFolder = keyId('/rollcall/', false);
 const listedMax = 2_000;
 
 export function KeyTree({ showsAllKeys }: { readonly showsAllKeys: boolean }): JSX.Element {
-  const [typed, setTyped] = useState('');
-  const words = useSettled(typed.trim());
+  const words = useSettled(filterText.value.trim());
   const { item } = place.value;
   const named = namedFolder.value;
   const isPlain = isKeyId(item) && !isWithin(item, entriesFolder) && !isWithin(item, registryFolder);
   return (
     <>
       <div class="filter">
-        <input
-          id="filter"
-          type="search"
-          aria-label="Search keys"
-          placeholder="Search names: db url"
-          autocomplete="off"
-          autocapitalize="off"
-          spellcheck={false}
-          maxLength={searchCharsMax}
-          value={typed}
-          onInput={(event) => setTyped(event.currentTarget.value)}
-        />
+        <FilterField aria-label="Search keys" placeholder="Search names: db url" maxLength={searchCharsMax} />
       </div>
       {named === undefined ? null : (
         <Folder key={named} id={named} name={<KeyName id={named} />} words={words} isOpenAtFirst />
@@ -95,7 +85,9 @@ function Entries({ prefix, words }: { readonly prefix: string; readonly words: s
   const { entries, hasMore, problem } = useKeyList(path, wanted);
   const found = entries && `${keysText(entries.length)} found${hasMore ? ' so far' : ''}.`;
   const none = hello.value?.hasAcls || hello.value?.person ? 'No keys that you may see.' : 'No keys.';
-  const note = problem ?? (words !== '' ? (found ?? 'Searching…') : entries?.length === 0 ? none : '');
+  const note =
+    problem ??
+    (words !== '' ? (found ?? 'Searching…') : entries === undefined ? 'Loading…' : entries.length === 0 ? none : '');
   return (
     <ul>
       {note === '' ? null : (
@@ -134,7 +126,7 @@ export function KeyLink({
   readonly children: ComponentChildren;
 }): JSX.Element {
   return (
-    <a href={hashOf({ view: 'keys', item })} aria-current={place.value.item === item}>
+    <a href={linkTo({ view: 'keys', item })} aria-current={place.value.item === item}>
       {children}
     </a>
   );

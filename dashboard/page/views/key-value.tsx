@@ -1,7 +1,6 @@
 // The chosen key: its value and facts, and the buttons that begin a change. It is read again when its
 // revision has changed.
 
-import { signal } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import {
   type CurrentValue,
@@ -11,23 +10,20 @@ import {
   plainBytesMax,
   type ShownKey,
 } from '../../../registry/kv/key-messages.ts';
+import { linkTo } from '../browser/address.ts';
 import { type Draft, drafts, isWork, setDraft } from '../browser/drafts.ts';
 import { refreshLists } from '../browser/key-lists.ts';
-import { download, problemText, wholeValue } from '../browser/key-requests.ts';
+import { download, wholeValue } from '../browser/key-requests.ts';
 import { usePolled } from '../browser/polled.ts';
-import { askJson } from '../browser/server.ts';
+import { askJson, problemText } from '../browser/server.ts';
 import { bytesText } from '../model/bytes-text.ts';
 import { type Content, contentOf } from '../model/key-content.ts';
 import { keyId } from '../model/key-ids.ts';
-import { hashOf } from '../model/place.ts';
 import { line } from '../model/shown-text.ts';
 import { KeyChange } from './key-change.tsx';
 import { valueText } from './key-diff.tsx';
 import { KeyHistory, previewOf } from './key-history.tsx';
 import { KeyName } from './key-name.tsx';
-
-/** The key that somebody has just named in order to create it. */
-export const newKey = signal('');
 
 const periodMs = 2_000;
 const pollsPerRead = 4;
@@ -36,7 +32,7 @@ const scopeNames = { entry: "Consul's KV", own: "Rollcall's own, read-only", pla
 interface ReadKey {
   readonly details: ShownKey | undefined;
   readonly unread: string;
-  /** A draft has the value, and may be that of the person who was signed in before. */
+  /** A draft has the value, which the person may no longer be allowed to read. */
   readonly mayShowDraft: boolean;
   readonly read: () => Promise<void>;
 }
@@ -70,7 +66,7 @@ function useKey(id: string): ReadKey {
     if (existed.current !== undefined) refreshLists();
     existed.current = exists;
   }, [exists]);
-  const mayShowDraft = polled.path !== '' && !polled.isRefused;
+  const mayShowDraft = (polled.data !== undefined || polled.problem !== '') && !polled.isRefused;
   return { details: polled.isRefused ? undefined : details, unread: polled.problem || problem, mayShowDraft, read };
 }
 
@@ -104,13 +100,6 @@ export function ChosenKey({ id }: { readonly id: string }) {
       if (left !== undefined && !isWork(left)) setDraft(id, undefined);
     };
   }, []);
-  useEffect(() => {
-    if (details === undefined || newKey.peek() !== id) return;
-    newKey.value = '';
-    if (details.current !== undefined) setNotice({ text: 'This key exists already.', isWrong: true });
-    else if (details.mayWrite) begin('typed', () => '');
-    else setNotice({ text: 'You may not create this key.', isWrong: true });
-  }, [details]);
   const putBack = (version: KeyValueText): void => begin('put-back', () => wholeValue(id, version), version.readAt);
   return (
     <article>
@@ -118,11 +107,15 @@ export function ChosenKey({ id }: { readonly id: string }) {
         <h2 ref={title} tabIndex={-1}>
           <KeyName id={id} />
         </h2>
-        <a class="close" href={hashOf({ view: 'keys', item: '' })}>
+        <a class="close" href={linkTo({ view: 'keys', item: '' })}>
           Close
         </a>
       </header>
-      {details === undefined ? null : <Facts details={details} />}
+      {details !== undefined ? (
+        <Facts details={details} />
+      ) : unread === '' ? (
+        <p class="note loading">Loading…</p>
+      ) : null}
       {unread === '' ? null : <p class="note wrong">This key cannot be read: {line(unread)}</p>}
       <p class={notice.isWrong ? 'notice wrong' : 'notice'} role="status">
         {line(notice.text)}

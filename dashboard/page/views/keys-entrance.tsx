@@ -35,5 +35,5 @@ export function KeysEntrance(): JSX.Element | null {
   }
   if (loaded === 'failed')
     return <p class="note wrong">This view could not be loaded. Reload the page: drafts stay.</p>;
-  return loaded === undefined ? null : <loaded.Keys />;
+  return loaded === undefined ? <p class="note loading">Loading…</p> : <loaded.Keys />;
 }

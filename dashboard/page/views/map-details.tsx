@@ -2,22 +2,24 @@
 // the arrows say, for those who cannot see them, and lists what the drawing has no room for.
 
 import type { ComponentChildren, JSX } from 'preact';
-import type { Listed, MapNode, Neighborhood, Relation } from '../../usage/usage-messages.ts';
+import type { Listed, MapNode, Neighborhood, Relation, ServiceMap } from '../../usage/usage-messages.ts';
+import { linkTo } from '../browser/address.ts';
+import type { Loaded } from '../browser/loaded.ts';
 import { services } from '../browser/state.ts';
 import { errorsSentence } from '../model/errors-text.ts';
 import { admissionWords, faceOf } from '../model/map-nodes.ts';
-import { hashOf } from '../model/place.ts';
 import { line, short } from '../model/shown-text.ts';
 import { counted, namesText, nodeText, servicesText } from '../model/usage-text.ts';
 import { StateWord } from './marks.tsx';
+import { Nothing, Unknown } from './notes.tsx';
 
 interface MapDetailsProps {
   readonly id: string;
-  /** Absent if the server does not know the node. */
-  readonly neighborhood: Neighborhood | undefined;
+  readonly loaded: Loaded<ServiceMap>;
 }
 
-export function MapDetails({ id, neighborhood }: MapDetailsProps): JSX.Element {
+export function MapDetails({ id, loaded }: MapDetailsProps): JSX.Element {
+  const neighborhood = loaded.data?.neighborhood;
   const node = neighborhood?.node;
   const row = services.value.get(id);
   const title =
@@ -28,15 +30,21 @@ export function MapDetails({ id, neighborhood }: MapDetailsProps): JSX.Element {
         <h2>
           <bdi>{title}</bdi>
         </h2>
-        <a class="close" href={hashOf({ view: 'map', item: '' })}>
+        <a class="close" href={linkTo({ view: 'map', item: '' })}>
           Whole map
         </a>
       </header>
-      {node === undefined ? <p class="note">No use of this name is known.</p> : <Summary node={node} />}
-      {row === undefined ? null : (
+      {node !== undefined ? (
+        <Summary node={node} />
+      ) : loaded.data !== undefined ? (
+        <Nothing none="No use of this name is known." what="uses" />
+      ) : loaded.problem === '' ? (
+        <Unknown of={loaded} />
+      ) : null}
+      {row === undefined && node?.kind !== 'alias' ? null : (
         <p class="note">
-          <a class="link" href={hashOf({ view: 'services', item: id })}>
-            Instances, traffic and callers
+          <a class="link" href={linkTo({ view: 'services', item: id })}>
+            {row === undefined ? 'Its callers' : 'Instances, traffic and callers'}
           </a>
         </p>
       )}
@@ -67,6 +75,9 @@ function Summary({ node }: { readonly node: MapNode }) {
           </small>
         )}
       </p>
+      {row?.aliases === undefined ? null : (
+        <p class="note">With the callers of its aliases: {row.aliases.map(line).join(', ')}</p>
+      )}
       {row?.errors === undefined ? null : <p class="wrong">{errorsSentence(row)}.</p>}
     </>
   );
@@ -167,7 +178,7 @@ function Related({ advice, children, node }: RelatedProps) {
   const { look, mark, text } = faceOf(node, services.value);
   return (
     <li>
-      <a href={hashOf({ view: 'map', item: node.id })}>
+      <a href={linkTo({ view: 'map', item: node.id })}>
         <bdi>{nodeText(node)}</bdi>
       </a>{' '}
       {mark === undefined || look === 'plain' ? null : <StateWord state={mark} word={text} />}{' '}

@@ -2,9 +2,9 @@
 
 import type { JSX } from 'preact';
 import type { MapNode } from '../../usage/usage-messages.ts';
-import { place, services } from '../browser/state.ts';
+import { linkTo, place } from '../browser/address.ts';
+import { services } from '../browser/state.ts';
 import { faceOf } from '../model/map-nodes.ts';
-import { hashOf } from '../model/place.ts';
 import { nodeText } from '../model/usage-text.ts';
 import { StateWord } from './marks.tsx';
 
@@ -21,7 +21,7 @@ export function MapLink({ index, node, note }: MapLinkProps): JSX.Element {
   return (
     <a
       class={`map-node ${look}`}
-      href={hashOf({ view: 'map', item: isChosen ? '' : node.id })}
+      href={linkTo({ view: 'map', item: isChosen ? '' : node.id, filter: '' })}
       aria-current={isChosen}
       title={nodeText(node)}
       data-row={index}

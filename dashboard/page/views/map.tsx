@@ -1,31 +1,32 @@
 // The map: who uses what. It has the search, the drawing of everything or of one neighborhood, and
 // tiles for the names that are not drawn. The server chooses what to draw; states come from the rows.
 
-import { signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import type { Listed, ServiceMap } from '../../usage/usage-messages.ts';
+import { linkTo, place } from '../browser/address.ts';
 import { useHeld } from '../browser/held.ts';
 import { usePolled } from '../browser/polled.ts';
-import { place, services } from '../browser/state.ts';
+import { filterText, services } from '../browser/state.ts';
 import { parseFilter } from '../model/filter.ts';
 import { type Tile, tilesOf } from '../model/map-nodes.ts';
-import { hashOf } from '../model/place.ts';
-import { line } from '../model/shown-text.ts';
 import { counted } from '../model/usage-text.ts';
 import { Limits } from './callers.tsx';
+import { FilterField } from './filter-field.tsx';
 import { MapDetails } from './map-details.tsx';
 import { Legend, loadLayout, MapDrawing } from './map-drawing.tsx';
 import { MapLink } from './map-node.tsx';
+import { Nothing, Unknown } from './notes.tsx';
 
 const periodMs = 5_000;
-const searchText = signal('');
 
 export function UseMap(): JSX.Element {
   const { item } = place.value;
-  const { data: map, problem } = usePolled<ServiceMap>(`data/map?focus=${encodeURIComponent(item)}`, periodMs);
+  const loaded = usePolled<ServiceMap>(`data/map?focus=${encodeURIComponent(item)}`, periodMs);
+  // The links stay until the next drawing is there, and with them the keyboard's focus.
+  const map = loaded.data ?? loaded.earlier;
   useEffect(loadLayout, []);
-  const text = searchText.value.trim();
+  const text = filterText.value.trim();
   const search = text === '' ? undefined : { text, filter: parseFilter(text) };
   const tiles = map && tilesOf({ map, search, services: services.value });
   const found = search && tiles;
@@ -33,31 +34,27 @@ export function UseMap(): JSX.Element {
   const { drawing, focus = '', neighborhood } = map ?? {};
   const isDrawn = drawing !== undefined && drawing.nodes.length > 0;
   return (
-    <div class={focus === '' ? 'map' : 'map chosen'}>
+    <div class={item === '' ? 'map' : 'map chosen'}>
       <section aria-label="Map">
         <search class="filter">
-          <input
-            id="filter"
-            type="search"
+          <FilterField
             aria-label="Find on the map"
             placeholder="Find: cart  tag:v1  is:errors"
-            autocomplete="off"
-            spellcheck={false}
-            value={searchText.value}
-            onInput={({ currentTarget }) => (searchText.value = currentTarget.value)}
             onKeyDown={({ key, currentTarget }) => {
               const best = found?.first.find(({ node }) => node.name === text) ?? found?.first[0];
               if (key !== 'Enter' || best === undefined) return;
               currentTarget.blur();
-              searchText.value = '';
-              location.hash = hashOf({ view: 'map', item: best.node.id });
+              location.hash = linkTo({ view: 'map', item: best.node.id, filter: '' });
             }}
           />
           <output class={search?.filter.problem ? 'wrong' : ''}>
             {search?.filter.problem || (found && `${found.total} found`)}
           </output>
         </search>
-        {problem === '' ? null : <p class="note wrong">{line(problem)}</p>}
+        {map === undefined || loaded.problem !== '' ? <Unknown of={loaded} /> : null}
+        {tiles?.total === 0 && !search && !isDrawn && focus === '' ? (
+          <Nothing none="No service is registered, and none is asked for." what="services" />
+        ) : null}
         {found ? <Tiles key={text} title="Found" tiles={found} firstIndex={0} /> : null}
         {isDrawn ? (
           <>
@@ -83,7 +80,7 @@ export function UseMap(): JSX.Element {
         ) : null}
         {map === undefined ? null : <Limits limits={map.limits} />}
       </section>
-      {focus === '' ? null : <MapDetails id={focus} neighborhood={neighborhood} />}
+      {item === '' ? null : <MapDetails id={item} loaded={loaded} />}
     </div>
   );
 }
@@ -105,7 +102,6 @@ function useChoice(item: string, map: ServiceMap | undefined): () => void {
     (links.find(({ dataset }) => dataset.node === chosen.current) ?? (chosen.current ? links[0] : undefined))?.focus();
   };
   useEffect(() => {
-    if (map?.focus) searchText.value = '';
     refocus();
   }, [map?.focus]);
   return refocus;

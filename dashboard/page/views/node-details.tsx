@@ -1,21 +1,23 @@
 // One node: its facts, its drain, and its instances, worst first, each with the way to its service.
 
 import { shellWord } from '../../../common/shell-word.ts';
-import { flags, hello, nodes, nowMs, past, place, shownServices } from '../browser/state.ts';
+import { linkTo, place } from '../browser/address.ts';
+import { flags, hello, nowMs, pastMs, shownNodes, shownServices } from '../browser/state.ts';
 import { clusterFlags } from '../model/cli-command.ts';
 import { nodeAction } from '../model/instance-actions.ts';
-import { nodeInstances } from '../model/node-matrix.ts';
-import { hashOf } from '../model/place.ts';
+import { nodeInstances, onlyOn } from '../model/node-matrix.ts';
 import { line } from '../model/shown-text.ts';
 import { exactText } from '../model/time-text.ts';
 import { ConfirmedActions } from './actions.tsx';
 import { Command } from './command.tsx';
+import { DrainProgress } from './drain-progress.tsx';
 import { StateWord } from './marks.tsx';
 import { useNodeExtras } from './nodes.tsx';
+import { Nothing } from './notes.tsx';
 
 export function NodeDetails() {
   const { item } = place.value;
-  const node = past.value === undefined ? nodes.value.get(item) : undefined;
+  const node = shownNodes.value.get(item);
   const goneMs = node?.gone;
   const { mayDrain, releases } = useNodeExtras();
   const facts = {
@@ -30,7 +32,6 @@ export function NodeDetails() {
   const cacert = hello.value?.access?.cacert;
   const access = { ...(cacert === undefined ? {} : { cacert }), user: 'USER' };
   const drainFlags = needsOperator ? clusterFlags({ ...hello.value, access }, location.origin) : flags.value;
-  const isKnown = past.value !== undefined || nodes.value.has(item);
   const instances = nodeInstances(shownServices.value, item);
   return (
     <aside class="details opened" aria-label={`Instances on ${item}`}>
@@ -38,7 +39,7 @@ export function NodeDetails() {
         <h2>
           <bdi>{line(item)}</bdi>
         </h2>
-        <a class="close" href={hashOf({ view: 'nodes', item: '' })} aria-label="Close the details">
+        <a class="close" href={linkTo({ view: 'nodes', item: '' })} aria-label="Close the details">
           Close
         </a>
       </header>
@@ -66,13 +67,13 @@ export function NodeDetails() {
         </p>
       ))}
       {instances.length === 0 ? (
-        <p class="note">{isKnown ? 'It has no instances.' : 'No agent and no instance names this node.'}</p>
+        <Nothing none={node ? 'It has no instances.' : 'No agent and no instance names this node.'} what="instances" />
       ) : null}
       <ol class="entries on-node">
         {instances.map(({ label, service, id, state, problem }) => (
           <li key={`${label} ${id}`}>
             <StateWord state={state} />
-            <a href={hashOf({ view: 'services', item: label })}>
+            <a href={linkTo({ view: 'services', item: label })}>
               <bdi>{line(service)}</bdi>
             </a>
             <bdi>{line(id)}</bdi>
@@ -80,11 +81,16 @@ export function NodeDetails() {
           </li>
         ))}
       </ol>
-      {past.value !== undefined || (node === undefined && instances.length === 0) ? null : (
+      {pastMs.value !== undefined || (node === undefined && instances.length === 0) ? null : (
         <>
           <h3>{node?.isDrained ? 'It is drained' : 'Drain it, for example to restart the host'}</h3>
+          {node?.isDrained && instances.length > 0 ? <DrainProgress key={`of ${item}`} of={{ node: item }} /> : null}
           {mayDrain && node && !needsOperator ? (
-            <ConfirmedActions key={item} actions={[nodeAction(item, node.isDrained === true)]} />
+            <ConfirmedActions
+              key={item}
+              actions={[nodeAction(item, node.isDrained === true, instances.length)]}
+              lastOf={onlyOn(shownServices.value, item)}
+            />
           ) : null}
           {node?.isDrained ? null : <p class="note">This command also waits until no client gets its instances:</p>}
           <Command text={`rollcall node drain ${shellWord(item)}${node?.isDrained ? ' --undo' : ''}${drainFlags}`} />

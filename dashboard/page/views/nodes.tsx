@@ -1,49 +1,46 @@
 // Nodes × services: what runs where. A problem of a host is a row, a problem of a service a column.
 
-import { computed, signal } from '@preact/signals';
+import { computed } from '@preact/signals';
 import { useMemo } from 'preact/hooks';
 import type { NodeExtras } from '../../messages.ts';
+import { linkTo, place } from '../browser/address.ts';
 import { usePolled } from '../browser/polled.ts';
-import { nodes, nowMs, past, place, shownServices } from '../browser/state.ts';
+import { filterText, nowMs, past, shownNodes, shownServices } from '../browser/state.ts';
 import { shapeOf } from '../model/mark-shapes.ts';
 import { cellOf, matchesNode, type NodeMatrix, nodeMatrix } from '../model/node-matrix.ts';
-import { hashOf } from '../model/place.ts';
 import { line, short } from '../model/shown-text.ts';
 import { clockText } from '../model/time-text.ts';
+import { FilterField } from './filter-field.tsx';
+import { Nothing } from './notes.tsx';
 
-/** In the past, only nodes with instances are known. */
-const matrix = computed(() =>
-  nodeMatrix({ services: shownServices.value, nodes: past.value === undefined ? nodes.value : new Map() }),
-);
+const matrix = computed(() => nodeMatrix({ services: shownServices.value, nodes: shownNodes.value }));
 
-const search = signal('');
 const extrasPeriodMs = 30_000;
 
 /** The release of each node's agent, and whether this person may drain. */
 export function useNodeExtras(): { readonly releases: ReadonlyMap<string, string>; readonly mayDrain: boolean } {
   const { data } = usePolled<NodeExtras>('data/nodes', extrasPeriodMs);
-  return useMemo(() => ({ releases: new Map(data?.releases), mayDrain: data?.mayDrain === true }), [data]);
+  // The journal has no releases.
+  const releases = past.value === undefined ? data?.releases : undefined;
+  return { releases: useMemo(() => new Map(releases), [releases]), mayDrain: data?.mayDrain === true };
 }
 
 export function Nodes() {
   const { columns, rows, hiddenColumns, isRestOk } = matrix.value;
   const { releases } = useNodeExtras();
-  const found = rows.filter((row) => matchesNode(row, releases.get(row.name) ?? '', search.value));
-  if (rows.length === 0) return <p class="note">No node is registered yet. Each agent registers its own.</p>;
+  const found = rows.filter((row) => matchesNode(row, releases.get(row.name) ?? '', filterText.value));
+  if (rows.length === 0)
+    return (
+      <Nothing
+        none={past.value ? 'No node was registered.' : 'No node is registered yet. Each agent registers its own.'}
+        what="nodes"
+      />
+    );
   return (
     <section class="nodes" aria-label="Nodes and services">
       <search class="filter">
-        <input
-          id="filter"
-          type="search"
-          aria-label="Find nodes"
-          placeholder="Find: name, address, zone, label or release"
-          autocomplete="off"
-          spellcheck={false}
-          value={search.value}
-          onInput={({ currentTarget }) => (search.value = currentTarget.value)}
-        />
-        <output>{search.value.trim() === '' ? '' : `${found.length} of ${rows.length}`}</output>
+        <FilterField aria-label="Find nodes" placeholder="Find: name, address, zone, label or release" />
+        <output>{filterText.value.trim() === '' ? '' : `${found.length} of ${rows.length}`}</output>
       </search>
       <table>
         <thead>
@@ -59,7 +56,7 @@ export function Nodes() {
             </th>
             {columns.map(({ label, name }) => (
               <th key={label} scope="col" class="service">
-                <a href={hashOf({ view: 'services', item: label })}>
+                <a href={linkTo({ view: 'services', item: label })}>
                   <bdi>{short(name, 24)}</bdi>
                 </a>
               </th>
@@ -95,13 +92,16 @@ function NodeLine({
   return (
     <tr class={`${row.goneMs === undefined ? '' : 'dead'} ${isSelected ? 'selected' : ''}`}>
       <th scope="row">
-        <a class="node" href={hashOf({ view: 'nodes', item: isSelected ? '' : row.name })} aria-current={isSelected}>
+        <a
+          class="node"
+          href={linkTo({ view: 'nodes', item: isSelected ? '' : row.name })}
+          aria-current={isSelected}
+          title={line(row.name)}
+        >
           <bdi>{line(row.name)}</bdi>
         </a>
         <small>{noteOf(row)}</small>
-        {past.value === undefined && nodes.value.get(row.name)?.rejected ? (
-          <small class="wrong">rejected definition</small>
-        ) : null}
+        {shownNodes.value.get(row.name)?.rejected ? <small class="wrong">rejected definition</small> : null}
         <p class="facts">{short(facts.flatMap(([, text]) => text || []).join(' · '), 200)}</p>
       </th>
       {facts.map(([name, text]) => (
@@ -126,9 +126,8 @@ function NodeLine({
 }
 
 function noteOf({ goneMs, hasAgent, isDrained }: NodeMatrix['rows'][number]): string {
-  if (goneMs !== undefined) return `failed since ${clockText(goneMs, nowMs.value)}`;
-  if (isDrained) return 'drained';
-  return hasAgent || past.value !== undefined ? '' : 'no agent';
+  const state = goneMs !== undefined ? `failed since ${clockText(goneMs, nowMs.value)}` : hasAgent ? '' : 'no agent';
+  return [state, isDrained && 'drained'].filter(Boolean).join(', ');
 }
 
 interface CellProps {
@@ -142,7 +141,7 @@ function Cell({ label, states, title }: CellProps) {
   const { worst, count } = cellOf(states);
   const text = `${line(title)}: ${count === '' ? '' : `${count} `}${worst}`;
   return (
-    <a class="cell" href={hashOf({ view: 'services', item: label })} title={text} aria-label={text}>
+    <a class="cell" href={linkTo({ view: 'services', item: label })} title={text} aria-label={text}>
       <svg aria-hidden="true" width="8" height="8" viewBox="0 0 8 8">
         <path class={`mark ${worst}`} d={shapeOf(worst)} />
       </svg>

@@ -2,6 +2,7 @@
 
 import type { JSX } from 'preact';
 import type { Datacenters } from '../../messages.ts';
+import { linkTo, place } from '../browser/address.ts';
 import { usePolled, useReloads } from '../browser/polled.ts';
 import { datacenter } from '../browser/server.ts';
 import {
@@ -17,17 +18,16 @@ import {
   isLoaded,
   nodesCount,
   past,
-  place,
   serverName,
   services,
+  shownServices,
   signInProblem,
   signIns,
   wantsSignIn,
 } from '../browser/state.ts';
 import { isNarrow } from '../browser/width.ts';
-import { hashOf, ownViews, type View, views, viewTitles } from '../model/place.ts';
+import { ownViews, type View, views, viewTitles } from '../model/place.ts';
 import { short } from '../model/shown-text.ts';
-import { Alert } from './alert.tsx';
 import { Cluster } from './cluster.tsx';
 import { Command } from './command.tsx';
 import { Events } from './events.tsx';
@@ -35,6 +35,7 @@ import { KeysEntrance } from './keys-entrance.tsx';
 import { UseMap } from './map.tsx';
 import { NodeDetails } from './node-details.tsx';
 import { Nodes } from './nodes.tsx';
+import { Alert, NotRead } from './notes.tsx';
 import { ServiceDetails } from './service-details.tsx';
 import { Services } from './services.tsx';
 import { Account, SignIn } from './sign-in.tsx';
@@ -58,14 +59,14 @@ export function Page() {
         <DatacenterSwitch key={signIns.value} />
         {isNarrow.value ? null : server}
         <ProblemCount />
-        <Account />
+        <Account key={`account ${signIns.value}`} />
         <nav class="views" aria-label="Views">
           {views
             .filter((view) => datacenter === '' || !ownViews.has(view))
             .map((view) => (
               <a
                 key={view}
-                href={hashOf({ view, item: '' })}
+                href={linkTo({ view, item: '' })}
                 aria-current={place.value.view === view ? 'page' : undefined}
               >
                 {viewTitles[view]}
@@ -76,13 +77,13 @@ export function Page() {
       </header>
       <main>
         <Verdict />
+        <OtherCores />
         {isRefused || wantsSignIn.value ? <SignIn /> : <Alert text={signInProblem.value} />}
-        {hasData ? (
-          // Hidden, but kept, so that a draft outlives the session.
-          <div key={signIns.value} hidden={isRefused}>
+        {hasData && !isRefused ? (
+          <div key={signIns.value}>
             {hasFactsFirst ? <Facts /> : null}
             {isOverview ? <SiteNotes /> : null}
-            {showsPast.has(place.value.view) || past.value !== undefined ? <TimeSlider /> : null}
+            {showsPast.has(place.value.view) || place.value.at !== undefined ? <TimeSlider /> : null}
             <div class="view">
               {past.value === undefined || showsPast.has(place.value.view) ? null : (
                 <p class="note">This view shows the present.</p>
@@ -120,12 +121,13 @@ function CurrentView() {
     case 'services':
       if (hasOnlyKeys.value && place.value.item === '')
         return (
-          <a class="link" href={hashOf({ view: 'keys', item: '' })}>
+          <a class="link" href={linkTo({ view: 'keys', item: '' })}>
             Open the keys that you may see.
           </a>
         );
-      if (services.value.size === 0 && place.value.item === '')
-        return isLoaded.value && !hello.value?.isPartial && datacenter === '' ? <Empty /> : null;
+      // The sentence at the top says why the list is empty.
+      if (shownServices.value.size === 0 && place.value.item === '')
+        return isCurrent.value && !past.value && !hello.value?.isPartial && datacenter === '' ? <Empty /> : null;
       return (
         <div class={place.value.item === '' ? 'panes' : 'panes split'}>
           <Services />
@@ -133,7 +135,7 @@ function CurrentView() {
         </div>
       );
     case 'map':
-      return isLoaded.value ? <UseMap /> : null;
+      return isLoaded.value ? <UseMap /> : <NotRead />;
     case 'nodes':
       return (
         <div class={place.value.item === '' ? 'panes' : 'panes split'}>
@@ -150,6 +152,25 @@ function CurrentView() {
   }
 }
 
+/** The same view on the other core nodes, while the server of this page is away. */
+function OtherCores(): JSX.Element | null {
+  const own = hello.value?.role === 'server' ? hello.value.name : undefined;
+  const others = cluster.value?.members.filter(
+    ({ name, role, url }) => name !== own && role !== 'silent' && url.startsWith('http'),
+  );
+  if (connection.value.state !== 'lost' || !others?.length) return null;
+  return (
+    <p class="note other-cores">
+      Open this page on{' '}
+      {others.map(({ id, name, url }) => (
+        <a key={id} class="link" href={`${url}/ui/${location.search}${linkTo(place.value)}`}>
+          core node {short(name || id, 40)}
+        </a>
+      ))}
+    </p>
+  );
+}
+
 const periodMs = 30_000;
 
 /**
@@ -158,8 +179,7 @@ const periodMs = 30_000;
  */
 function DatacenterSwitch(): JSX.Element {
   useReloads(homeLoader, periodMs);
-  const { state } = connection.value;
-  const path = state === 'refused' || state === 'connecting' ? '' : 'data/datacenters';
+  const path = connection.value.state === 'refused' || hello.value === undefined ? '' : 'data/datacenters';
   const { others = [] } = usePolled<Datacenters>(path, periodMs).data ?? {};
   const home = homeName.value || location.host;
   const hint = homeName.value === '' ? 'No running host has reported the name of this datacenter.' : 'Datacenter';
@@ -170,7 +190,7 @@ function DatacenterSwitch(): JSX.Element {
       </p>
     );
   const { view } = place.value;
-  const hash = hashOf({ view: ownViews.has(view) ? 'services' : view, item: '' });
+  const hash = linkTo({ view: ownViews.has(view) ? 'services' : view, item: '', filter: '' });
   return (
     <nav class="datacenters" aria-label="Datacenters">
       {[...new Set(['', ...others, datacenter])].map((name) => (

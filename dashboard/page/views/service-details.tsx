@@ -1,44 +1,30 @@
 // One service: each instance with the reason why it is answered or not, those that disappeared, its
 // traffic and callers, the DNS answer, and the command that shows the same.
 
-import { computed, useSignalEffect } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import type { AppliedRule } from '../../../registry/records/routing/applied-rule.ts';
-import type { ServiceDetails as Details, DnsAnswer, IntentionDetails } from '../../messages.ts';
+import type { ServiceDetails as Details, DnsAnswer, IntentionDetails, PastDetails } from '../../messages.ts';
 import type { InstanceLoad, ServiceTraffic } from '../../usage/usage-messages.ts';
-import { Loader } from '../browser/loaded.ts';
-import { usePolled, useReloads } from '../browser/polled.ts';
+import { amend, linkTo, place } from '../browser/address.ts';
+import { usePolled } from '../browser/polled.ts';
 import { datacenter } from '../browser/server.ts';
-import { eventFilter, flags, hello, isLoaded, past, place, services, signIns } from '../browser/state.ts';
-import { hashOf } from '../model/place.ts';
+import { flags, hello, isLoaded, nowMs, pastMs, services, shownServices } from '../browser/state.ts';
 import { line, lines } from '../model/shown-text.ts';
+import { exactText } from '../model/time-text.ts';
 import { failedText, latencyText, trafficNote } from '../model/usage-text.ts';
 import { Callers } from './callers.tsx';
 import { Command } from './command.tsx';
 import { Entry } from './events.tsx';
 import { Instance } from './instance.tsx';
+import { StateWord } from './marks.tsx';
+import { Nothing, Unknown } from './notes.tsx';
 import { SplitActions } from './split.tsx';
 
 /** Rules, a policy, a token or another datacenter may change the details while the row stays the same. */
 const reloadPeriodMs = 5_000;
 
-const loader = new Loader<Details>();
-signIns.subscribe(() => loader.load(''));
-
-/** The same object until the row has changed. */
-const row = computed(() => services.value.get(place.value.item));
-
 export function ServiceDetails() {
-  useSignalEffect(() => {
-    const { view, item } = place.value;
-    // Asks again when the row has changed.
-    row.value;
-    if (view === 'services' && isLoaded.value) {
-      loader.load(item === '' ? '' : `data/service/${encodeURIComponent(item)}`);
-    }
-  });
-  const { data, problem } = loader.state.value;
-  const { item } = place.value;
+  const [{ item }, atMs] = [place.value, pastMs.value];
   const panel = useRef<HTMLElement>(null);
   useEffect(() => {
     // Somebody who opened it with the keyboard reads on here.
@@ -48,22 +34,77 @@ export function ServiceDetails() {
     <aside ref={panel} class="details opened" tabIndex={-1} aria-label={`Details of ${item}`}>
       <header>
         <h2>
-          <bdi>{line(data?.name ?? item)}</bdi>
+          <bdi>{line(shownServices.value.get(item)?.name ?? item)}</bdi>
         </h2>
-        <a class="close" href={hashOf({ view: 'services', item: '' })} aria-label="Close the details">
+        <a class="close" href={linkTo({ view: 'services', item: '' })} aria-label="Close the details">
           Close
         </a>
       </header>
-      {past.value === undefined ? null : <p class="note">The details show the present.</p>}
-      {problem === '' ? null : <p class="note wrong">{line(problem)}</p>}
-      {data === undefined ? null : <Content key={data.name} details={data} />}
+      {atMs === undefined ? <Present key={item} label={item} /> : <Then key={item} label={item} atMs={atMs} />}
     </aside>
   );
 }
 
-function Content({ details }: { readonly details: Details }) {
+function Present({ label }: { readonly label: string }) {
+  const path = isLoaded.value ? `data/service/${encodeURIComponent(label)}` : '';
+  // The row is the same object until it has changed.
+  const loaded = usePolled<Details>(path, reloadPeriodMs, services.value.get(label));
+  return (
+    <>
+      <Unknown of={loaded} />
+      {loaded.data === undefined ? null : <Content details={loaded.data} reload={loaded.reload} />}
+    </>
+  );
+}
+
+/** The instances at the time of the slider. Nothing can be done to them. */
+function Then({ atMs, label }: { readonly atMs: number; readonly label: string }) {
+  const loaded = usePolled<PastDetails>(`data/past?at=${atMs}&service=${encodeURIComponent(label)}`);
+  const { instances = [], total } = loaded.data ?? {};
+  return (
+    <>
+      <p class="note">Its instances at {exactText(atMs, nowMs.value)}. To change something, go back to now.</p>
+      <Unknown of={loaded} />
+      {total === 0 ? <Nothing none="It had no instances." what="instances" /> : null}
+      <ol class="instances">
+        {instances.map(({ id, node, place: address, problem, slot, state, tags }) => (
+          <li key={slot} class="then">
+            <StateWord state={state} />
+            <bdi class="id">{line(id)}</bdi>
+            <bdi class="where">{line(node)}</bdi>
+            <bdi class="brief">{line([address, ...tags].filter(Boolean).join(' · '))}</bdi>
+            {problem === '' ? null : <span class="problem">{line(problem)}</span>}
+          </li>
+        ))}
+      </ol>
+      <More count={(total ?? 0) - instances.length} />
+      <EventsLink name={shownServices.value.get(label)?.name ?? label} />
+    </>
+  );
+}
+
+function More({ count }: { readonly count: number }) {
+  return count > 0 ? <p class="note">{count} more, in no worse state.</p> : null;
+}
+
+function EventsLink({ name }: { readonly name: string }) {
+  // A filter has no quotes.
+  const filter = name.includes(' ') ? name : `service:${name}`;
+  return (
+    <p class="note">
+      <a class="link" href={linkTo({ view: 'events', item: '', filter })}>
+        What happened to {line(name)}
+      </a>
+    </p>
+  );
+}
+
+function Content({ details, reload }: { readonly details: Details; readonly reload: () => void }) {
   const { aliases, aliasOf, label, name, instances, total, gone, dns, rules, virtual, command } = details;
-  useReloads(loader, reloadPeriodMs);
+  useEffect(() => {
+    const [worst] = instances;
+    if (worst && worst.state !== 'passing' && place.peek().instance === undefined) amend({ instance: worst.slot });
+  }, []);
   return (
     <>
       {aliasOf === undefined ? null : (
@@ -74,21 +115,15 @@ function Content({ details }: { readonly details: Details }) {
       )}
       {aliases === undefined ? null : <p class="note">Aliases: {aliases.map(line).join(', ')}</p>}
       <ol class="instances">
-        {instances.map((instance, index) => (
-          <Instance
-            key={instance.slot}
-            service={name}
-            instance={instance}
-            may={details.may}
-            startsOpen={index === 0 && instance.state !== 'passing'}
-          />
+        {instances.map((instance) => (
+          <Instance key={instance.slot} details={details} instance={instance} />
         ))}
       </ol>
-      {total > instances.length ? <p class="note">{total - instances.length} more, in no worse state.</p> : null}
+      <More count={total - instances.length} />
       {rules === undefined || aliasOf ? null : <Rules rules={rules} />}
-      {aliasOf ? null : <SplitActions details={details} onChange={() => loader.reload()} />}
+      {aliasOf ? null : <SplitActions details={details} onChange={reload} />}
       {aliasOf ? null : <IntentionFacts intention={details.intention} />}
-      {datacenter === '' ? <Traffic label={label} /> : null}
+      {datacenter === '' && !aliasOf ? <Traffic label={label} /> : null}
       <Callers label={label} />
       {gone.length === 0 ? null : (
         <>
@@ -113,11 +148,7 @@ function Content({ details }: { readonly details: Details }) {
           <pre class="output">{`${virtual.name}  ${virtual.address ?? 'gets one at its first lookup'}`}</pre>
         </>
       )}
-      <p class="note">
-        <a class="link" href={hashOf({ view: 'events', item: '' })} onClick={() => (eventFilter.value = name)}>
-          What happened to {line(name)}
-        </a>
-      </p>
+      <EventsLink name={name} />
       <h3>In a terminal</h3>
       <Command text={`${command}${flags.value}`} />
     </>
@@ -221,7 +252,9 @@ function Traffic({ label }: { readonly label: string }) {
           </tbody>
         </table>
       )}
-      <p class="note">{obstacle ? `Traffic cannot be shown: ${line(obstacle)}` : data ? trafficNote(data) : '…'}</p>
+      <p class="note">
+        {obstacle ? `Traffic cannot be shown: ${line(obstacle)}` : data ? trafficNote(data) : 'Loading…'}
+      </p>
     </>
   );
 }

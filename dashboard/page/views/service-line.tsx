@@ -4,7 +4,7 @@
 import { useMemo } from 'preact/hooks';
 import { absenceNote } from '../../../registry/overview/condition.ts';
 import type { ServiceRow } from '../../../registry/overview/rows.ts';
-import { hashOf } from '../model/place.ts';
+import { linkTo } from '../browser/address.ts';
 import { conditionWords, rowCondition } from '../model/row-condition.ts';
 import { line } from '../model/shown-text.ts';
 import { stripHeight, stripParts, stripText, stripWidth } from '../model/strip.ts';
@@ -35,7 +35,7 @@ export function ServiceLine({ index, top, label, row, isSelected, minuteMs }: Se
       </tr>
     );
   }
-  const target = hashOf({ view: 'services', item: isSelected ? '' : label });
+  const target = linkTo({ view: 'services', item: isSelected ? '' : label });
   return (
     <tr {...place} class={isSelected ? 'row selected' : 'row'}>
       <th scope="row" class="name">

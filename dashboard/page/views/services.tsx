@@ -1,16 +1,17 @@
 // The list of services, worst first, with the filter above it.
 
 import { computed } from '@preact/signals';
-import { useRef } from 'preact/hooks';
+import { linkTo, place } from '../browser/address.ts';
 import { sortedList } from '../browser/sorting.ts';
-import { eventFilter, nowMs, past, place, serviceFilter, shownServices } from '../browser/state.ts';
+import { filterText, nowMs, past, shownServices } from '../browser/state.ts';
 import { isNarrow } from '../browser/width.ts';
 import { parseFilter } from '../model/filter.ts';
-import { hashOf } from '../model/place.ts';
+import { FilterField } from './filter-field.tsx';
+import { Nothing } from './notes.tsx';
 import { ServiceLine } from './service-line.tsx';
 import { VirtualRows } from './virtual-rows.tsx';
 
-const filter = computed(() => parseFilter(serviceFilter.value));
+const filter = computed(() => parseFilter(filterText.value));
 const list = sortedList(shownServices);
 const shown = computed(() => {
   const services = shownServices.value;
@@ -31,7 +32,7 @@ export function Services() {
   const services = shownServices.value;
   return (
     <section class="services" aria-label="Services">
-      <FilterField found={labels.length} total={services.size} />
+      <Filter found={labels.length} total={services.size} />
       <table
         aria-label="Services, worst first"
         aria-rowcount={labels.length + 1}
@@ -86,7 +87,7 @@ export function Services() {
           }}
         />
       </table>
-      {labels.length === 0 && serviceFilter.value.trim() !== '' ? <NothingFound /> : null}
+      {labels.length === 0 && filterText.value.trim() !== '' ? <NothingFound /> : null}
     </section>
   );
 }
@@ -94,19 +95,12 @@ export function Services() {
 /** What is not registered may have been: somebody looks for an instance that is gone. */
 function NothingFound() {
   return (
-    <p class="note">
-      Nothing that is registered matches.{' '}
-      <a
-        class="link"
-        href={hashOf({ view: 'events', item: '' })}
-        onClick={() => {
-          eventFilter.value = serviceFilter.value;
-          serviceFilter.value = '';
-        }}
-      >
+    <>
+      <Nothing none="Nothing that is registered matches." what="services" />
+      <a class="link" href={linkTo({ view: 'events', item: '', filter: filterText.value })}>
         Look for it in the events
       </a>
-    </p>
+    </>
   );
 }
 
@@ -115,27 +109,17 @@ function hasFocus(table: HTMLElement): boolean {
   return table.querySelector(':focus-visible') !== null;
 }
 
-function FilterField({ found, total }: { readonly found: number; readonly total: number }) {
-  const field = useRef<HTMLInputElement>(null);
+function Filter({ found, total }: { readonly found: number; readonly total: number }) {
   const { problem } = filter.value;
   return (
     <search class="filter">
-      <input
-        ref={field}
-        id="filter"
-        type="search"
+      <FilterField
         aria-label="Filter services"
         aria-describedby="filter-result"
         placeholder="Filter: cart  tag:v1  node:host-3  is:failing"
-        autocomplete="off"
-        spellcheck={false}
-        value={serviceFilter.value}
-        onInput={(event) => {
-          serviceFilter.value = event.currentTarget.value;
-        }}
       />
       <output id="filter-result" class={problem === '' ? '' : 'wrong'}>
-        {problem !== '' ? problem : serviceFilter.value.trim() === '' ? '' : `${found} of ${total}`}
+        {problem !== '' ? problem : filterText.value.trim() === '' ? '' : `${found} of ${total}`}
       </output>
     </search>
   );

@@ -3,12 +3,16 @@
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { LoginCode, SignOnOffer } from '../../messages.ts';
+import { drafts, isWork } from '../browser/drafts.ts';
 import { connectAgain } from '../browser/follow.ts';
-import { ask, askJson, hasToken, signIn, signOut, storeToken } from '../browser/server.ts';
+import { forgetPerson } from '../browser/person.ts';
+import { ask, askJson, hasToken, problemText, signIn, signOut, storeToken } from '../browser/server.ts';
 import { leaveForProvider } from '../browser/sign-on.ts';
 import { connection, hasUsers, hello, signInProblem, wantsSignIn } from '../browser/state.ts';
 import { line, short } from '../model/shown-text.ts';
+import { counted } from '../model/usage-text.ts';
 import { Command } from './command.tsx';
+import { Confirm } from './confirm.tsx';
 
 const hasNoTokens = /has no tokens/;
 /** The server only says that it got no token. */
@@ -26,7 +30,7 @@ export function SignIn() {
       wantsSignIn.value = false;
       connectAgain();
     } catch (error) {
-      signInProblem.value = error instanceof Error ? error.message : String(error);
+      signInProblem.value = problemText(error);
     }
   };
   // A wrong token must not shut out somebody who needs none.
@@ -85,7 +89,7 @@ export function SignIn() {
 }
 
 const showProblem = (error: Error): void => {
-  signInProblem.value = error.message;
+  signInProblem.value = problemText(error);
 };
 
 function SignOnButton(): JSX.Element | null {
@@ -125,21 +129,18 @@ function CommandLine(): JSX.Element {
 
 /** Who is signed in, and the way in or out. */
 export function Account(): JSX.Element | null {
+  const [isAsked, setAsked] = useState(false);
   const known = hello.value;
   if (known === undefined || connection.value.state === 'refused') return null;
   const leave = (): void => {
-    // Nothing that the page has learned may stay.
-    signOut().then(
-      () => {
-        sessionStorage.clear();
-        location.reload();
-      },
-      (error: Error) => {
-        signInProblem.value = `This browser is signed out, but the cluster still has the session: ${error.message}`;
-        connectAgain();
-      },
-    );
+    const ending = signOut();
+    forgetPerson();
+    connectAgain();
+    ending.catch((error: unknown) => {
+      signInProblem.value = `This browser is signed out, but the cluster still has the session: ${problemText(error)}`;
+    });
   };
+  const unsaved = [...drafts.value.values()].filter(isWork).length;
   if (known.person === undefined && !hasToken()) {
     return known.hasAcls || known.isPartial ? (
       <button class="account" type="button" onClick={() => (wantsSignIn.value = !wantsSignIn.value)}>
@@ -152,8 +153,13 @@ export function Account(): JSX.Element | null {
       <bdi>{short(known.person ?? '', 24)}</bdi>
       {known.mayWrite ? '' : ' (reader)'}{' '}
       {known.role === 'server' && known.person !== undefined ? <CommandLine /> : null}
-      <button type="button" onClick={leave}>
-        Sign out
+      {isAsked && unsaved > 0 ? (
+        <Confirm look="final" onClick={leave}>
+          Discard {counted(unsaved, 'draft')} and sign out
+        </Confirm>
+      ) : null}
+      <button type="button" onClick={unsaved === 0 ? leave : () => setAsked(!isAsked)}>
+        {isAsked && unsaved > 0 ? 'Stay' : 'Sign out'}
       </button>
     </div>
   );

@@ -3,8 +3,8 @@
 
 import type { ComponentChildren } from 'preact';
 import type { DatacenterFacts, SiteFacts } from '../../messages.ts';
+import { linkTo } from '../browser/address.ts';
 import { hello, nowMs, past, sites } from '../browser/state.ts';
-import { hashOf } from '../model/place.ts';
 import { line } from '../model/shown-text.ts';
 import { clockText, spanText } from '../model/time-text.ts';
 import { StateWord } from './marks.tsx';
@@ -24,7 +24,7 @@ export function SiteNotes() {
   return (
     <p class="note wrong">
       {line(notes.join(' '))}{' '}
-      <a class="link" href={hashOf({ view: 'cluster', item: '' })}>
+      <a class="link" href={linkTo({ view: 'cluster', item: '' })}>
         Datacenters
       </a>
     </p>
@@ -56,7 +56,17 @@ export function Sites() {
       />
       <Table
         head={['Zone', 'Nodes', 'Available']}
-        rows={zones.map(({ name, nodes, answered, total }) => [name, nodes, `${answered}/${total}`])}
+        rows={zones.map(({ name, nodes, failedNodes, answered, total }) => [
+          name,
+          failedNodes === 0 ? (
+            nodes
+          ) : (
+            <span key="nodes" class="wrong">
+              {nodes}, of which {failedNodes} failed
+            </span>
+          ),
+          `${answered}/${total}`,
+        ])}
       />
       <Table head={['Policy of', 'Clients get']} rows={policies.map(({ service, text }) => [service, line(text)])} />
       <p class="note">{line(whereText(facts))}</p>

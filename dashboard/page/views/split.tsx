@@ -2,8 +2,9 @@
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ServiceDetails, Shares } from '../../messages.ts';
-import { ask } from '../browser/server.ts';
+import { useChange } from '../browser/change.ts';
 import { line, short } from '../model/shown-text.ts';
+import { Confirm } from './confirm.tsx';
 
 /** Further tags of the instances get no field. */
 const otherTagsMax = 8;
@@ -23,14 +24,9 @@ export function SplitActions({
 }) {
   const { instances, label, may, split = [] } = details;
   const [draft, setDraft] = useState<Draft | undefined>(undefined);
-  const [problem, setProblem] = useState('');
+  const { isBusy, problem, send } = useChange(draft);
   const box = useRef<HTMLDivElement>(null);
-  const hasOpened = useRef(false);
-  hasOpened.current ||= draft !== undefined;
-  useEffect(() => {
-    setProblem('');
-    if (hasOpened.current) box.current?.querySelector<HTMLElement>('input, button')?.focus();
-  }, [draft]);
+  useEffect(() => box.current?.querySelector('input')?.focus(), [draft]);
   const tags = new Set(instances.flatMap((instance) => instance.tags));
   const others = [...tags].filter((tag) => !split.some((it) => it.tag === tag)).sort();
   if (!may?.split || split.length + others.length === 0) return null;
@@ -43,13 +39,9 @@ export function SplitActions({
       texts[at] === '' ? [] : { tag, percent: Number(texts[at]) },
     );
     const query = new URLSearchParams({ split: JSON.stringify(shares), was: JSON.stringify(draft!.was) });
-    try {
-      await ask(`data/split/${encodeURIComponent(label)}?${query}`, { method: 'POST' });
-      setDraft(undefined);
-      onChange();
-    } catch (error) {
-      setProblem(error instanceof Error ? error.message : String(error));
-    }
+    if (!(await send(`data/split/${encodeURIComponent(label)}?${query}`, 'POST'))) return;
+    setDraft(undefined);
+    onChange();
   };
   return (
     <div ref={box} class="actions split">
@@ -79,7 +71,7 @@ export function SplitActions({
             </label>
           ))}
           <p class="note">A tag with 0 gets no traffic. All instances without a share get the remainder.</p>
-          <button type="submit">Save the split</button>
+          <Confirm isBusy={isBusy}>Save the split</Confirm>
           <button type="button" onClick={() => setDraft(undefined)}>
             Cancel
           </button>

@@ -1,6 +1,7 @@
 // The history of up to a day as a slider: how much happened when, and the page as it was at any of these times.
 
-import { chosenMs, goTo, isPastAwaited, nowMs, pastProblem, timeline } from '../browser/state.ts';
+import { amend } from '../browser/address.ts';
+import { chosenMs, isPastAwaited, nowMs, pastProblem, timeline } from '../browser/state.ts';
 import { clockText, fieldText, lastTimeAt } from '../model/time-text.ts';
 
 const barWidth = 10;
@@ -8,10 +9,13 @@ const barHeight = 22;
 /** Failures have a mark below the line, so that nobody needs to see colors. */
 const failure = { y: 24, height: 4 };
 
+/** Undefined: back to the present. */
+const goTo = (at: number | undefined): void => amend({ at });
+
 export function TimeSlider() {
   // A new cluster has no past yet.
-  if (timeline.value === undefined || timeline.value.startMs >= nowMs.value) return null;
-  const { events, partMs, startMs } = timeline.value;
+  if (chosenMs.value === undefined && (timeline.value?.startMs ?? Infinity) >= nowMs.value) return null;
+  const { events = [], partMs = 1, startMs = nowMs.value } = timeline.value ?? {};
   const endMs = nowMs.value;
   const stepMs = endMs - startMs < 3_600_000 ? 1_000 : 10_000;
   const maxMs = startMs + Math.ceil((endMs - startMs) / stepMs) * stepMs;

@@ -1,22 +1,13 @@
 // The top of the page: the sentence that says how things are, and the facts about the cluster.
 
 import { useLayoutEffect, useRef } from 'preact/hooks';
+import { linkTo, place } from '../browser/address.ts';
 import { datacenter } from '../browser/server.ts';
-import {
-  cluster as clusterFacts,
-  isCurrent,
-  isLoaded,
-  nowMs,
-  overview,
-  past,
-  place,
-  verdict,
-} from '../browser/state.ts';
+import { cluster as clusterFacts, isCurrent, isLoaded, nowMs, overview, past, verdict } from '../browser/state.ts';
 import { keepViewSteady, standOf } from '../browser/steady-view.ts';
 import { isNarrow } from '../browser/width.ts';
 import { bytesText } from '../model/bytes-text.ts';
 import { clusterSentence } from '../model/cluster-text.ts';
-import { hashOf } from '../model/place.ts';
 import { short } from '../model/shown-text.ts';
 import { clockText, spanText } from '../model/time-text.ts';
 import { StateWord } from './marks.tsx';
@@ -43,7 +34,7 @@ export function Verdict() {
         {steady}
         <span aria-live="off">{ticking}</span>
         {problems.map(({ place: target, name, text: problem, tone: problemTone }) => (
-          <a key={`${target.view} ${name}`} class={problemTone} href={hashOf(target)}>
+          <a key={`${target.view} ${name}`} class={problemTone} href={linkTo(target)}>
             <b>
               <bdi>{short(name, 40)}</bdi>:
             </b>{' '}
@@ -51,7 +42,7 @@ export function Verdict() {
           </a>
         ))}
         {more === 0 ? null : (
-          <a class="more" href={hashOf({ view: 'services', item: '' })}>
+          <a class="more" href={linkTo({ view: 'services', item: '' })}>
             {more} more with problems
           </a>
         )}
@@ -68,7 +59,7 @@ export function ProblemCount() {
   if (count === 0 || place.value.view === 'services') return null;
   const text = `${count} ${count === 1 ? 'problem' : 'problems'}`;
   return (
-    <a aria-label={text} href={hashOf({ view: 'services', item: '' })}>
+    <a aria-label={text} href={linkTo({ view: 'services', item: '' })}>
       <StateWord
         state={problems[0]?.tone === 'bad' ? 'critical' : 'warning'}
         word={isNarrow.value ? String(count) : text}

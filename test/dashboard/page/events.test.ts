@@ -1,8 +1,9 @@
 // The list of events: what it hides, and how it is searched.
 
 import test from 'ava';
+import { matchingEntries } from '../../../dashboard/journal-answers.ts';
 import { withoutFlapping } from '../../../dashboard/page/model/entry-runs.ts';
-import { entryCause, matchesEntry } from '../../../dashboard/page/model/entry-text.ts';
+import { entryCause } from '../../../dashboard/page/model/entry-text.ts';
 import { lastTimeAt } from '../../../dashboard/page/model/time-text.ts';
 import { type JournalEntry, journalEntry } from '../../../registry/records/journal/journal-entry.ts';
 
@@ -33,8 +34,12 @@ test('an instance that flaps is one line, whatever happens to others in between'
 
 test('events are found by words and by their time', (t) => {
   const one = entry(10, 'web-1', { cause: 'http: 503', actor: 'agent on host-a' });
-  for (const words of ['', 'web-1 503', 'AGENT', '16:46', '16:46:10 web']) t.true(matchesEntry(one, words), words);
-  for (const words of ['web-2', '16:47', '6:46', '16:46 host-b']) t.false(matchesEntry(one, words), words);
+  const offsetMs = -60_000 * new Date(startMs).getTimezoneOffset();
+  const matchesEntry = (it: JournalEntry, words: string) => matchingEntries([it], { words, offsetMs }).length === 1;
+  for (const words of ['', 'service:WEB node:host-a', 'web-1 503', 'AGENT', '16:46', '16:46:10 web'])
+    t.true(matchesEntry(one, words), words);
+  for (const words of ['service:we', 'node:host', 'web-2', '16:47', '6:46', '16:46 host-b'])
+    t.false(matchesEntry(one, words), words);
 });
 
 test('a time of day is the last one', (t) => {

@@ -114,7 +114,7 @@ test('problems come in the order of the list, and no name can hide or reverse th
 
 test('the past is told as the past', (t) => {
   const services = new Map([['web', service('web', 'pc')]]);
-  t.is(headlineAt(services, atSixteenFortySix, nowMs).text, 'At 16:46: 1 service was available.');
+  t.is(headlineAt({ services, nodes: new Map() }, atSixteenFortySix, nowMs).text, 'At 16:46: 1 service was available.');
 });
 
 test('it reports nothing as good that nobody knows', (t) => {

@@ -111,7 +111,7 @@ test('the services that do not fit beside the nodes are ok only if all of them a
 });
 
 test('a node counts an instance with a warning as available only if clients get it', (t) => {
-  const warned = { slot: '', since: 1, state: 'warning', problem: () => 'node check disk: 81 %' } as const;
+  const warned = { slot: '', tags: [], since: 1, state: 'warning', problem: () => 'node check disk: 81 %' } as const;
   const row = judgedRow('web', 'web', [
     { ...warned, id: '1', node: 'a', isServing: true },
     { ...warned, id: '2', node: 'b', isServing: false },

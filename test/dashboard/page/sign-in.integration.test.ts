@@ -185,6 +185,8 @@ withTools('chromium').serial('a link, a reverse proxy, another datacenter and AC
   await page.getByLabel('User').fill('cleo');
   await page.getByLabel('Password').fill('secret');
   await page.getByLabel('Password').press('Enter');
+  await page.locator('.account').getByText('cleo').waitFor();
+  await page.goto(`${link.split('#')[0]}#/keys/${Buffer.from('/rollcall-kv/data/pw').toString('base64url')}`);
   await page.getByText('This key cannot be read: permission denied').waitFor();
   t.is(await page.getByText('hidden value').count(), 0, 'the draft of the person before');
 

@@ -18,7 +18,10 @@ import { shop } from './used-site.ts';
 function row(name: string, states: string, more: Partial<ServiceRow> = {}): [string, ServiceRow] {
   const ids = [...states].map((_, index) => `${name}-${index + 1}`);
   const answered = states.replace(/[^p]/g, '').length;
-  return [name, { label: name, name, states, ids, nodes: ids, answered, total: ids.length, tags: [], ...more }];
+  return [
+    name,
+    { label: name, name, states, ids, nodes: ids, addresses: [], answered, total: ids.length, tags: [], ...more },
+  ];
 }
 
 const text = '3 of 4 hosts see errors: 52 % 5xx';
@@ -32,7 +35,11 @@ const services = new Map([
 test('a service whose instance passes but fails for proxies is nowhere ok', (t) => {
   const cart = services.get('cart')!;
   t.deepEqual(worstFirst(services), ['cart', 'search', 'db', 'wiki']);
-  t.like(headlineAt(services, 0, 0).problems[0], { name: 'cart', text: `cart-3 is passing, but ${text}`, tone: 'bad' });
+  t.like(headlineAt({ services, nodes: new Map() }, 0, 0).problems[0], {
+    name: 'cart',
+    text: `cart-3 is passing, but ${text}`,
+    tone: 'bad',
+  });
   t.deepEqual(
     ['is:errors', 'is:failing', 'is:ok'].map((words) => parseFilter(words).matches(cart)),
     [true, true, false],
