@@ -59,7 +59,7 @@ async function photograph(url: string, places: Readonly<Record<string, string>>)
       const { page, complaints } = await openPage(scope, url, { colorScheme, viewport });
       await page
         .getByRole('heading', { level: 1 })
-        .filter({ hasText: /failing|errors/ })
+        .filter({ hasText: /failing|errors|none of/ })
         .waitFor();
       await page.getByText('live', { exact: true }).waitFor();
       for (const [name, hash] of Object.entries(places)) {
