@@ -25,6 +25,7 @@ export function Events() {
   if (atMs !== undefined) query.set('until', String(endOfMinute(atMs)));
   const loaded = usePolled<FoundEvents>(`data/events?${query}`, undefined, shownTimeline.current);
   const { entries = [], startMs, total = 0 } = loaded.data ?? {};
+  const unrecorded = atMs === undefined ? 'Nothing has been recorded.' : 'Nothing had been recorded by then.';
   const searched = startMs === undefined ? '' : ` since ${exactText(startMs, nowMs.value)}, when the journal begins`;
   return (
     <section class="events" aria-label="Events">
@@ -42,7 +43,7 @@ export function Events() {
       ) : null}
       <Unknown of={loaded} />
       {loaded.data?.total === 0 ? (
-        <Nothing none={words === '' ? 'Nothing has been recorded.' : `No event matches${searched}.`} what="events" />
+        <Nothing none={words === '' ? unrecorded : `No event matches${searched}.`} what="events" />
       ) : null}
       <ol>
         {entryGroups(withoutFlapping(entries)).map((group) => (

@@ -124,7 +124,7 @@ withChromium('the past names an instance that was deregistered, and Back to now 
   await page.goto(`${core}/ui/#/events`);
   await button(page, 'Pause').click();
   await page.goto(`${core}/ui/#/events?at=${registeredMs - 3_600_000}`);
-  await page.getByText('Nothing has been recorded.').waitFor();
+  await page.getByText('Nothing had been recorded by then.').waitFor();
   await button(page, 'Back to now').click();
   await item(page, /deregistered.*brief-7/).waitFor();
   t.is(await button(page, 'Continue').count(), 1);
@@ -325,6 +325,14 @@ withChromium('a reload and Back keep the filter, the opened instance and the tim
   await page.getByRole('link', { name: 'Nodes' }).click();
   await page.reload();
   await says(page, /^At /);
+  // Browsers ignore links after too many changes of the address.
+  await page.evaluate(`for (let length = 1; length <= 300; length++) {
+    filter.value = 'x'.repeat(length);
+    filter.dispatchEvent(new Event('input'));
+  }`);
+  await page.waitForURL(/x{300}/);
+  await page.getByRole('link', { name: 'Cluster' }).click();
+  await page.getByText('One member.').waitFor();
 });
 
 withChromium('the events of a service are found behind hundreds of others', async (t) => {

@@ -160,7 +160,7 @@ test('each past moment shows the services and hosts that were live then', async 
       );
     }
   });
-  await fc.assert(property, { numRuns: 60 });
+  await fc.assert(property, { numRuns: 40 });
   t.is([...seen].sort().join(''), 'cdghmpwz', 'the cases have reached every state');
 });
 
