@@ -634,6 +634,30 @@ test('every end of a drain is recorded once, also between two keepers, and reviv
   await clock.outcome(second.close());
 });
 
+test('while a drained instance cannot be read, later changes wait, and none is lost', async (t) => {
+  const { clock, etcd, journal, keeper } = cluster();
+  const { txn } = etcd.service;
+  let refusals = 3;
+  etcd.service.txn = (request, call) =>
+    request.success[0]?.requestRange?.revision > 0 && refusals-- > 0
+      ? Promise.reject(apiError('noLeader'))
+      : txn(request, call);
+  const first = keeper();
+  etcd.put(key('web-1'), record('critical', '500'));
+  await clock.runFor(5_000);
+  etcd.put(markOf('web-1'), '{}');
+  etcd.delete(markOf('web-1'));
+  etcd.delete(key('web-1'));
+  await clock.runFor(60_000);
+  t.deepEqual(
+    journal().map(({ after, before }) => `${stateWord(before)} > ${stateWord(after)}`),
+    ['absent > critical', 'critical > draining', 'draining > critical', 'critical > absent'],
+  );
+  t.true(refusals < 0);
+  await clock.outcome(first.close());
+  t.is(clock.pendingTimers, 0);
+});
+
 test('the drain of a node has its author and its end, also if the node is removed', async (t) => {
   const { byAlice, clock, etcd, journal, keeper, told } = cluster();
   const first = keeper();
