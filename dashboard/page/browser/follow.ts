@@ -7,7 +7,7 @@ import { emptyOverview, withUpdate } from '../model/overview.ts';
 import { readEvents, type StreamEvent } from './event-stream.ts';
 import { greet } from './person.ts';
 import { ask, credentials, Declined, problemText, Refused } from './server.ts';
-import { connection, hasUsers, hello, isCurrent, isLoaded, nowMs, overview } from './state.ts';
+import { connection, hasUsers, hello, isConnected, isCurrent, isLoaded, nowMs, overview } from './state.ts';
 import { userFirst } from './user-first.ts';
 
 /** After this many missing pulses, the connection is lost. A busy server may skip one. */
@@ -22,8 +22,8 @@ const retryMaxMs = 5_000;
 /** An update is shown after this time, even if the user types or moves the pointer all the time. */
 const showWithinMs = 1_500;
 
-/** For this long after the server is back, an empty registry does not replace the list. */
-const registeringMs = 4_000;
+/** An empty registry replaces a list only after this time: its only host may be restarting, as in `rollcall dev`. */
+const emptyForMs = 3_000;
 
 /** How much the clock of the server is ahead of the browser's. */
 let aheadMs = 0;
@@ -41,7 +41,7 @@ export function follow(): void {
 /** Tries at once, for example with a new token. */
 export function connectAgain(): void {
   attempt?.abort();
-  waiting = [];
+  dropUpdates();
   void keepConnected();
 }
 
@@ -87,7 +87,6 @@ async function readUpdates(own: AbortController, onHello: () => void): Promise<v
     const response = await ask('data/stream', { signal: one.signal });
     const take = ({ name, data }: StreamEvent): void => {
       if (name === 'hello') {
-        [received, greetedMs] = [emptyOverview, Date.now()];
         greet(JSON.parse(data) as Hello, used);
         onHello();
       } else if (name === 'refused') {
@@ -101,8 +100,7 @@ async function readUpdates(own: AbortController, onHello: () => void): Promise<v
   } finally {
     clearInterval(silence);
     one.abort();
-    // The next connection begins with everything.
-    waiting = [];
+    if (attempt === own) dropUpdates();
   }
 }
 
@@ -113,24 +111,38 @@ let silentSinceMs: number | undefined;
 let waiting: Update[] = [];
 /** The sum of the others. */
 let received = emptyOverview;
-let greetedMs = 0;
+/** Set while that has no service, although the page shows some. */
+let doubt: { isOver: boolean } | undefined;
 
 function keep(update: Update): void {
   aheadMs = update.at - Date.now();
   if (waiting.push(update) === 1) userFirst(show, showWithinMs);
 }
 
+/** The next connection begins with everything. */
+function dropUpdates(): void {
+  [waiting, received, doubt] = [[], emptyOverview, undefined];
+}
+
+function newDoubt(): typeof doubt {
+  const own = { isOver: false };
+  setTimeout(() => {
+    own.isOver = true;
+    show();
+  }, emptyForMs);
+  return own;
+}
+
 function show(): void {
-  const updates = waiting;
-  waiting = [];
-  const last = updates.at(-1);
+  received = waiting.splice(0).reduce(withUpdate, received);
+  const last = received.latest;
   if (last === undefined) return;
-  received = updates.reduce(withUpdate, received);
-  // A server that has just started knows less than the page. Its hosts may also be about to register again.
-  const isEmptied = received.services.size === 0 && overview.value.services.size > 0;
-  const isEarly = last.freshness === 'loading' || (isEmptied && Date.now() - greetedMs < registeringMs);
-  if (isEarly && isLoaded.value && connection.value.state !== 'live') {
-    changeConnection('rereading', last.problem ?? '');
+  const isLoading = last.freshness === 'loading';
+  const isEmptied = !isLoading && received.services.size === 0 && overview.value.services.size > 0;
+  doubt = isEmptied ? (doubt ?? newDoubt()) : undefined;
+  // A server that has just started knows less than the page.
+  if (doubt?.isOver === false || (isLoading && isLoaded.value)) {
+    if (isLoading || !isConnected.value) changeConnection('rereading', last.problem ?? '');
     return;
   }
   batch(() => {

@@ -419,4 +419,6 @@ withChromium('through a restart of rollcall dev, the page keeps its list, and a 
   t.false((ofHost + ofCore).includes('No service is registered'));
   await row(pages[0], /^web.*1\/2/).waitFor();
   t.deepEqual(await dnsClient(dns).resolve4('web.service.rollcall.internal'), ['127.0.0.2']);
+  for (const at of [1, 2]) await send(`${url}/v1/agent/service/deregister/web-${at}`);
+  await says(pages[1], 'No service is registered');
 });

@@ -40,7 +40,7 @@ for (const kind of Object.keys(browserTools) as BrowserKind[]) {
       await page.until('return window.found !== undefined');
       t.deepEqual(await page.run('return found.map(({ id, nodes }) => id + ": " + nodes[0].html)'), []);
       await page.press(keys.escape);
-      await page.until('return location.hash === "#/services"');
+      await page.until('return location.hash === "#/services?filter=we"');
 
       await page.until('return document.querySelector("[aria-label=Time]") !== null');
       await page.run('document.querySelector("[aria-label=Time]").focus()');
