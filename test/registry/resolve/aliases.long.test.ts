@@ -140,7 +140,7 @@ test('nobody takes the intention of an alias for one that applies', async (t) =>
     );
   }
   await eventually('the dashboard', async () => (await caller.json('/ui/data/service/cart')).aliases?.join() === 'bag');
-  t.like(await caller.json('/ui/data/service/bag'), { message: 'this name is an alias of cart' });
+  t.like(await caller.json('/ui/data/service/bag'), { aliasOf: 'cart', total: 0 });
 });
 
 test('apply and export have aliases, with the checks of the command', async (t) => {
