@@ -7,7 +7,7 @@ x-app: &app
   depends_on: [rollcall]
   stop_grace_period: 30s
   # The check of the image is for core nodes.
-  healthcheck: {disable: true}
+  healthcheck: { disable: true }
 
 services:
   rollcall:
