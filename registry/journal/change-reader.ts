@@ -67,6 +67,8 @@ export class ChangeReader {
   readonly #held = new Map<string, Instance | undefined>();
   /** The keys of the instances that have the mark of a drain, before the revision that is being read. */
   readonly #drained = new Set<string>();
+  /** The keys of the marks of nodes. */
+  readonly #drainedNodes = new Set<string>();
   /** Those whose marks that revision sets or deletes. */
   #switched: ReadonlySet<string> = new Set();
   /** The last host that has lost its name. */
@@ -84,6 +86,7 @@ export class ChangeReader {
     if (held !== undefined) this.#held.set(held, heldInstance(held, value, this.#prefix)?.instance);
     const drained = keyOfDrained(name, this.#prefix);
     if (drained !== undefined) this.#drained.add(drained);
+    if (name.startsWith(nodeDrainRecords.under(this.#prefix).prefix)) this.#drainedNodes.add(name);
     if (!name.startsWith(leaseRecords.under(this.#prefix).prefix)) return;
     const record = leaseRecords.parse(value);
     if (record !== undefined) this.#holders.set(lease, record);
@@ -94,7 +97,7 @@ export class ChangeReader {
    * the change at a revision happened. `records`: what `readMarkedRecords` has found for these events.
    */
   read(events: readonly Event[], timeOf: TimeOf, records: MarkedRecords = new Map()): JournalEntry[] {
-    if (!events.some((event) => markedKey(event, this.#prefix))) return this.#read(events, timeOf, records);
+    if (!events.some((event) => this.#isMark(event))) return this.#read(events, timeOf, records);
     // A mark changes the states of later entries only.
     return [...Map.groupBy(events, ({ kv }) => kv?.modRevision).values()].flatMap((part) => {
       const switches = part.flatMap((event) => {
@@ -107,6 +110,11 @@ export class ChangeReader {
       this.#switched = new Set();
       return entries;
     });
+  }
+
+  #isMark(event: Event): boolean {
+    const isOfNode = String(event.kv?.key).startsWith(nodeDrainRecords.under(this.#prefix).prefix);
+    return isOfNode || markedKey(event, this.#prefix) !== undefined;
   }
 
   #read(events: readonly Event[], timeOf: TimeOf, records: MarkedRecords): JournalEntry[] {
@@ -224,7 +232,9 @@ export class ChangeReader {
     const actor = this.#holderOf(after);
     if (before === undefined) {
       const origin = some?.origin === undefined ? undefined : `from ${some.origin}`;
-      return { ...identity, event: 'registered', cause: [origin, evidence].filter(Boolean).join('; '), actor };
+      const isDrained = this.#drainedNodes.has(nodeDrainRecords.under(this.#prefix).key(identity.node));
+      const drain = isDrained ? 'its node is drained, so clients do not get it' : undefined;
+      return { ...identity, event: 'registered', cause: [origin, drain, evidence].filter(Boolean).join('; '), actor };
     }
     const taken = this.#takenFrom(before, after);
     if (taken !== undefined) return { ...identity, event: 'taken-over', cause: taken, actor };
@@ -297,6 +307,7 @@ export class ChangeReader {
     const [below, isDrained] = [nodeDrainRecords.under(this.#prefix).prefix, event.type === EventEventType.PUT];
     if (!key.startsWith(below) || (isDrained && event.prevKv !== undefined)) return undefined;
     const node = key.slice(below.length);
+    this.#drainedNodes[isDrained ? 'add' : 'delete'](key);
     const isRemoved = !isDrained && this.#removal?.node === node && time.atMs - this.#removal.atMs < removalMs;
     const reason = drainReason(event, note ?? (isRemoved ? this.#removal : undefined));
     return { kind: 'drain', event: isDrained ? 'draining' : 'drain-ended', name: node, node, ...reason };

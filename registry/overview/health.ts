@@ -112,7 +112,7 @@ export function serviceHealth(
   const failed = catalog.failed.instances(label).flatMap((member) => (isMeant(member) ? member.instance : []));
   const expired = history.expired(name, instances, nowMs, failed);
   const strip = history.strip(name, instances, nowMs, unchecked, expired);
-  const flapping = flappingOf(strip, nowMs);
+  const flapping = flappingOf(strip, nowMs, history.deliberateTimes(name));
   const vacancy = entry === undefined ? vacancies.get(label) : undefined;
   const row = serviceRow({
     label,
@@ -237,15 +237,20 @@ interface Flapping {
 /**
  * Whether a service flaps: it fails and recovers again and again, so its present state says little. It has calmed down
  * when its condition stays the same for a while. Undefined if the service does not flap. `changes`: oldest first.
+ * What somebody has caused at one of `deliberateTimes` is no failure.
  */
 export function flappingOf(
   changes: readonly (readonly [atMs: number, condition: Condition])[],
   nowMs: number,
+  deliberateTimes: ReadonlySet<number> = new Set(),
 ): Flapping | undefined {
   const calmMs = (changes.at(-1)?.[0] ?? 0) + calmAfterMs;
   if (nowMs >= calmMs) return undefined;
   const failures = changes
-    .filter(([atMs, condition]) => atMs > 0 && (condition === 'failing' || condition === 'down'))
+    .filter(
+      ([atMs, condition]) =>
+        atMs > 0 && !deliberateTimes.has(atMs) && (condition === 'failing' || condition === 'down'),
+    )
     .map(([atMs]) => atMs);
   if (failures.filter((atMs) => atMs > nowMs - flapsWithinMs).length < flapsMin) return undefined;
   const first = failures.findLastIndex((atMs, index) => atMs - (failures[index - 1] ?? 0) > flapsWithinMs);

@@ -34,6 +34,8 @@ interface Change {
   readonly atMs: number;
   /** The letter of the instance until then; undefined if it did not count. */
   readonly before: string | undefined;
+  /** A drain or a maintenance begins or ends. */
+  readonly isDeliberate?: boolean;
 }
 
 interface ServiceHistory {
@@ -123,7 +125,8 @@ export class History {
     dropOldest(last, slotsPerServiceMax);
     // An instance that flaps has many entries that say: it failed, and passes again.
     const isFlap = entry.event === 'status' && before === letterOfRecord(entry.after);
-    if (!isFlap) changes.push({ slot: entry.slot, atMs: entry.atMs, before });
+    const isDeliberate = [entry.before, entry.after].some((it) => it?.status === 'draining' || it?.isMaintenance);
+    if (!isFlap) changes.push({ slot: entry.slot, atMs: entry.atMs, before, isDeliberate });
     while (changes.length > 0 && changes[0]!.atMs <= entry.atMs - stripMs) changes.shift();
     if (changes.length > changesPerServiceMax) known.forgottenMs = changes.shift()!.atMs;
     if (isLost(entry)) known.lostMs = Math.max(known.lostMs, entry.atMs);
@@ -152,6 +155,11 @@ export class History {
   /** The last entry about each instance of a service, oldest first. */
   lastEntriesOf(service: string): readonly JournalEntry[] {
     return [...this.#of(service).last.values()].filter((entry) => !this.#forgotten.hides(entry));
+  }
+
+  /** When a drain or a maintenance of a service has begun or ended in the last hour. */
+  deliberateTimes(service: string): ReadonlySet<number> {
+    return new Set(this.#of(service).changes.flatMap(({ atMs, isDeliberate }) => (isDeliberate ? atMs : [])));
   }
 
   #of(service: string): Readonly<ServiceHistory> {

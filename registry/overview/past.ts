@@ -3,6 +3,7 @@
 
 import type { Catalog } from '../catalog/catalog.ts';
 import { instancesAt, type PastInstance, selectEntries } from '../journal/journal-queries.ts';
+import { drainingText } from '../records/instances/verdict.ts';
 import { clusterActor } from '../records/journal/change-note.ts';
 import { isLost, type JournalEntry } from '../records/journal/journal-entry.ts';
 import { failedTtlSeconds } from '../records/leases/failed-records.ts';
@@ -134,7 +135,7 @@ function servicesAt(moment: Moment, nodes: readonly NodeRow[]): PastService[] {
   });
 }
 
-const nodeDrain = { status: 'draining', isServing: false, cause: 'its node was drained' } as const;
+const nodeDrain = { status: 'draining', isServing: false } as const;
 
 function byService<T extends { readonly service: string }>(all: readonly T[]): ReadonlyMap<string, readonly T[]> {
   return Map.groupBy(all, ({ service }) => labelOfService(service));
@@ -180,7 +181,8 @@ function openReports(entries: readonly JournalEntry[]): OpenReports {
 
 function judgedPast(instance: PastInstance, errors: ProxyErrors | undefined): Judged {
   const { address, cause, health = 'passing', id, isServing, node, slot, tags } = instance;
-  const problem = (): string => (health === 'passing' ? cause : `drained, and ${health}: ${cause}`);
+  const problem = (): string =>
+    instance.status === 'draining' ? `${drainingText}${health === 'passing' ? '' : `, and is ${health}`}` : cause;
   const facts = { id, slot, node, address, tags, isServing, problem, since: undefined };
   return { ...facts, state: stateThen(instance), errors: isServing ? errors : undefined };
 }

@@ -18,6 +18,8 @@ export type LinkName = (typeof linkNames)[number];
 
 export const linkText = (link: LinkName): string => (link === 'answered' ? 'available' : link);
 
+export const drainingText = 'is draining: it gets no new work';
+
 export interface ChainLink {
   readonly link: LinkName;
   /** `warning`: somebody should look at it, but the instance is answered nevertheless. */
@@ -187,14 +189,14 @@ function maintenanceFinding(instance: Instance): Finding {
     checks.some((check) => check.status !== 'passing')
   ) {
     const advice = `nothing, if it is about to stop; only ${instance.origin} can return it`;
-    return { isBad: true, sinceMs: since, evidence: 'is draining: it gets no new work', advice };
+    return { isBad: true, sinceMs: since, evidence: drainingText, advice };
   }
   const what = instance.isNodeDrained
     ? `node drain ${instance.drainedNode ?? instance.node}`
     : `service drain ${instance.service} ${instance.id}`;
   const command = `rollcall ${what} --undo`;
   const advice = `nothing, if it is about to stop; to return it again: ${command}`;
-  return { isBad: true, sinceMs: since, evidence: 'is draining: it gets no new work', advice };
+  return { isBad: true, sinceMs: since, evidence: drainingText, advice };
 }
 
 /** What keeps an instance draining when its own drain is taken back, and what ends that. */

@@ -11,6 +11,7 @@ import { Catalog } from '../../../registry/catalog/catalog.ts';
 import { matchesWords } from '../../../registry/journal/entry-words.ts';
 import { JournalWriter } from '../../../registry/journal/journal-writer.ts';
 import { Keeper } from '../../../registry/keeper/keeper.ts';
+import { conditionOfRow } from '../../../registry/overview/condition.ts';
 import { knownNodes, knownServices, serviceHealth } from '../../../registry/overview/health.ts';
 import { historyOf } from '../../../registry/overview/history.ts';
 import { registryAt } from '../../../registry/overview/past.ts';
@@ -187,6 +188,30 @@ test('the journal has the health of an instance before, during and after its dra
     entries.filter((entry) => matchesWords(entry, ['critical', 'warning'])),
     [entries[0], entries[4]],
     'a drained instance alarms nobody',
+  );
+  await close();
+});
+
+test('drains of a failing instance are no flapping, and a drained host shows in what registers there', async (t) => {
+  const { act, clock, close, read } = site();
+  await clock.runFor(2_000);
+  await act({ verb: 'write', node: 'host-b' });
+  await act({ verb: 'write', health: 'critical' });
+  for (let round = 0; round < 5; round++) for (const verb of ['drain', 'undo']) await act({ verb });
+  const { catalog, entries } = read();
+  const facts = { catalog, history: historyOf(entries), troubles: new Map(), vacancies: new Map() };
+  t.is(
+    conditionOfRow(serviceHealth({ label: 'web', name: 'web' }, { ...facts, nowMs: clock.wallMs() }).row),
+    'failing',
+  );
+
+  for (const verb of ['drain', 'write', 'drain host']) await act({ verb });
+  await act({ verb: 'write', service: 'db' });
+  t.like(read().entries.at(-1), { service: 'db', cause: 'its node is drained, so clients do not get it' });
+  const { services } = registryAt(read().catalog, read().entries, clock.wallMs() - 1);
+  t.deepEqual(
+    services.flatMap(({ instances }) => instances.flatMap((it) => (it.state === 'draining' ? it.problem() : []))),
+    Array(2).fill('is draining: it gets no new work'),
   );
   await close();
 });
