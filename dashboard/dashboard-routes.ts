@@ -165,9 +165,12 @@ export function addDashboardRoutes(router: Routes, options: DashboardRoutesOptio
     }),
   );
   router.get('/ui/data/past', overview, (context) =>
-    show(context, async (view) =>
-      pastOf(view, msIn(context, 'at') ?? clock.wallMs(), context.query.service?.toString()),
-    ),
+    show(context, async (view) => {
+      const atMs = msIn(context, 'at') ?? clock.wallMs();
+      // A typed time means the end of its minute.
+      if (atMs > clock.wallMs() + 120_000) throw new ApiError(Status.NOT_FOUND, 'that time has not come yet');
+      return pastOf(view, atMs, context.query.service?.toString());
+    }),
   );
   router.post(
     '/ui/data/instance/:verb',

@@ -40,7 +40,7 @@ export function matchingEntries(entries: readonly JournalEntry[], search: EventS
     const at = all.findIndex((word) => word.startsWith(key));
     return at === -1 ? undefined : all.splice(at, 1)[0]!.slice(key.length) || undefined;
   });
-  const words = all.map((word) => word.toLowerCase());
+  const words = all.map((word) => word.toLowerCase().replace(/^is:/, ''));
   return selectEntries(entries, { service, node, untilMs: search.untilMs }).filter((entry) => {
     if (words.length === 0) return true;
     const { actor, atMs, cause, event, former, name } = entry;

@@ -35,7 +35,7 @@ export function amend(fields: Partial<Route>): void {
 }
 
 function write(): void {
-  history.replaceState(null, '', hashOf(place.peek()));
+  history.replaceState(history.state, '', hashOf(place.peek()));
   recent++;
   setTimeout(() => recent--, writes.spanMs);
 }

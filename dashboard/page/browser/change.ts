@@ -4,6 +4,9 @@ import { useEffect, useState } from 'preact/hooks';
 import { ask, Declined, problemText, Refused } from './server.ts';
 import { isConnected } from './state.ts';
 
+/** A request that still waits for a connection must not be carried out long after the person has given up. */
+const timeoutMs = 30_000;
+
 export interface Change {
   readonly isBusy: boolean;
   /** Why the last attempt has failed; empty if it has not. */
@@ -21,7 +24,7 @@ export function useChange(question: unknown): Change {
   useEffect(() => void (isOn && forget()), [isOn]);
   const send = async (path: string, method: string): Promise<boolean> => {
     setState({ isBusy: true, problem: '' });
-    const problem = await ask(path, { method }).then(
+    const problem = await ask(path, { method, signal: AbortSignal.timeout(timeoutMs) }).then(
       () => '',
       (error: unknown) =>
         error instanceof Declined || error instanceof Refused

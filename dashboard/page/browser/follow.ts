@@ -8,6 +8,7 @@ import { readEvents, type StreamEvent } from './event-stream.ts';
 import { greet } from './person.ts';
 import { ask, credentials, Declined, problemText, Refused } from './server.ts';
 import { connection, hasUsers, hello, isConnected, isCurrent, isLoaded, nowMs, overview } from './state.ts';
+import { mayStream, rested } from './tabs.ts';
 import { userFirst } from './user-first.ts';
 
 /** After this many missing pulses, the connection is lost. A busy server may skip one. */
@@ -52,9 +53,13 @@ async function keepConnected(): Promise<void> {
     let problem = 'the connection was closed';
     let isAnswered = false;
     try {
-      await readUpdates(own, () => {
+      const isResting = await readUpdates(own, () => {
         pauseMs = retryMinMs / 2;
       });
+      if (isResting) {
+        await rested();
+        continue;
+      }
     } catch (error) {
       if (own.signal.aborted) return;
       problem = problemText(error);
@@ -71,11 +76,13 @@ async function keepConnected(): Promise<void> {
   }
 }
 
-async function readUpdates(own: AbortController, onHello: () => void): Promise<void> {
+/** Resolves with whether this tab has left the connection to others. */
+async function readUpdates(own: AbortController, onHello: () => void): Promise<boolean> {
   const one = new AbortController();
   own.signal.addEventListener('abort', () => one.abort(), { signal: one.signal });
   let heardMs = Date.now();
   let pulsesLeft = pulsesToConnect;
+  let isResting = false;
   // Counted, not timed: a page that was busy or asleep must first read what has arrived.
   const silence = setInterval(() => {
     if (--pulsesLeft > 0) return;
@@ -96,12 +103,17 @@ async function readUpdates(own: AbortController, onHello: () => void): Promise<v
     await readEvents(response.body!, take, () => {
       heardMs = Date.now();
       pulsesLeft = pulsesMissedMax;
+      isResting = !mayStream() && received.latest !== undefined && overview.value === received;
+      if (isResting) one.abort();
     });
+  } catch (error) {
+    if (!isResting) throw error;
   } finally {
     clearInterval(silence);
     one.abort();
     if (attempt === own) dropUpdates();
   }
+  return isResting;
 }
 
 /** When the server fell silent, if that is why the connection was given up. */

@@ -14,6 +14,8 @@ export function listenToLinks(): void {
     ({ target }) => {
       if (!(target instanceof Element)) return;
       isClicked = target.closest('a[href^="#"]') !== null;
+      if (target.closest('.close'))
+        document.querySelector<HTMLElement>('.selected [data-row]')?.focus({ preventScroll: true });
       // All of a row leads to its node. A link that covers the row could not stay in view.
       if (!isClicked) target.closest('.nodes tbody tr')?.querySelector<HTMLElement>('.node')?.click();
     },

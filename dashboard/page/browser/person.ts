@@ -10,6 +10,9 @@ import { hello, overview, signIns } from './state.ts';
 /** Whose drafts and address the tab has. Absent before anybody has signed in. */
 const ownerKey = `rollcall-owner ${location.pathname}`;
 
+/** Counts the owners. Each entry of the browser's history has this number as its state. */
+const turnKey = `rollcall-turn ${location.pathname}`;
+
 /** Those with which the page has read what it shows. */
 let shownCredentials: string | undefined;
 
@@ -35,11 +38,20 @@ export function forgetPerson(): void {
   sessionStorage.removeItem(ownerKey);
 }
 
-/** The address may have the name of a draft. */
+/** An address may have the name of a draft, so Back shows only the view of an entry that an earlier owner has made. */
+export function claimEntry(): void {
+  const turn = Number(sessionStorage.getItem(turnKey));
+  // Without a place in the address, the page chooses the first view by the person's rights.
+  if ((history.state ?? turn) !== turn && location.hash !== '')
+    amend({ item: '', filter: undefined, instance: undefined, at: undefined });
+  history.replaceState(turn, '');
+}
+
 function forgetWork(): void {
   dropDrafts();
-  // Without a place in the address, the page chooses the first view by the person's rights.
-  if (location.hash !== '') amend({ item: '', filter: undefined, instance: undefined, at: undefined });
+  claimEntry();
+  sessionStorage.setItem(turnKey, String(history.state + 1));
+  claimEntry();
 }
 
 function forgetViews(): void {

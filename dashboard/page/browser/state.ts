@@ -17,7 +17,7 @@ export const overview = signal(emptyOverview);
 // Parts of it: a view that reads one is drawn again only if that has changed.
 export const services = computed(() => overview.value.services);
 export const nodes = computed(() => overview.value.nodes);
-export const nodesCount = computed(() => countNodes({ services: services.value, nodes: nodes.value }));
+export const nodesCount = computed(() => countNodes({ services: shownServices.value, nodes: shownNodes.value }));
 export const cluster = computed(() => overview.value.cluster);
 export const sites = computed(() => overview.value.sites);
 export const timeline = computed(() => overview.value.timeline);

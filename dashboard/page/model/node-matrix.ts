@@ -80,6 +80,16 @@ export function nodeMatrix({ services, nodes }: Pick<Overview, 'services' | 'nod
   };
 }
 
+export const rowsMax = 200;
+
+/** In their order. If there are too many, those that have failed, are drained, or have an unavailable instance are preferred. */
+export function drawnRows(rows: NodeMatrix['rows']): NodeMatrix['rows'] {
+  const isFine = (row: NodeMatrix['rows'][number]): number =>
+    Number(row.goneMs === undefined && !row.isDrained && row.answered === row.total);
+  const drawn = new Set(rows.toSorted((a, b) => isFine(a) - isFine(b)).slice(0, rowsMax));
+  return rows.filter((row) => drawn.has(row));
+}
+
 /** Each word must occur in the name, address, zone, release or state of the node, or in one of its labels or services. */
 export function matchesNode(row: NodeMatrix['rows'][number], release: string, search: string): boolean {
   const { address, cells, goneMs, isDrained, labels, name, zone } = row;

@@ -38,9 +38,8 @@ export function fieldText(atMs: number): string {
 }
 
 /**
- * The time to show for `16:46`, of today or yesterday: the end of that minute, or now if it has not
- * ended. It is never before the minute: one that has just begun on another clock counts as well.
- * Undefined if `text` is no time.
+ * The time to show for `16:46`, of today or yesterday: the end of that minute. One that has just begun on
+ * another clock counts as well. Undefined if `text` is no time.
  */
 export function lastTimeAt(text: string, nowMs: number): number | undefined {
   const [, hours, minutes] = /^(\d\d):(\d\d)/.exec(text) ?? [];
@@ -48,8 +47,7 @@ export function lastTimeAt(text: string, nowMs: number): number | undefined {
   const at = new Date(nowMs);
   at.setHours(Number(hours), Number(minutes), 0, 0);
   if (at.getTime() > nowMs + clockErrorMs) at.setDate(at.getDate() - 1);
-  const startMs = at.getTime();
-  return Math.max(startMs, Math.min(startMs + minuteMs - 1, nowMs));
+  return at.getTime() + minuteMs - 1;
 }
 
 /** `12 s`, `5 min`, `3 h`, `2 d`: the largest unit that fits. */

@@ -62,11 +62,15 @@ export function demandText({ alias, datacenter, how, tags }: CallerRow): string 
 }
 
 /** Sentences about what the reports of hosts cannot say. */
-export function limitsText({ knownSince, notReporting, scanners }: UsageLimits, nowMs: number): string[] {
+export function limitsText(
+  { knownSince, notReporting, scanners }: UsageLimits,
+  nowMs: number,
+  isPartial = false,
+): string[] {
   const readers = { ...scanners, first: scanners.first.map(({ host, program }) => `${program} on ${host}`) };
   return [
     knownSince === undefined
-      ? 'No host has reported what it uses.'
+      ? `No host ${isPartial ? 'that you may see ' : ''}has reported what it uses.`
       : `Hosts have reported their calls since ${clockText(knownSince, nowMs)}.`,
     notReporting.total === 0 ? '' : `The reports of these hosts are missing or incomplete: ${namesText(notReporting)}.`,
     scanners.total === 0 ? '' : `Readers of all services, which do not count as callers: ${namesText(readers)}.`,

@@ -4,13 +4,14 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { InstanceDetails, ServiceDetails } from '../../messages.ts';
+import { linkTo } from '../browser/address.ts';
 import { useChange } from '../browser/change.ts';
-import { agentAccess, hello } from '../browser/state.ts';
+import { agentAccess, hello, nodes } from '../browser/state.ts';
 import { agentCommandNote } from '../model/agent-command.ts';
 import { lastInstanceText, type OfferedAction, possibilities } from '../model/instance-actions.ts';
 import { line } from '../model/shown-text.ts';
 import { Command } from './command.tsx';
-import { Confirm } from './confirm.tsx';
+import { Cancel, Confirm } from './confirm.tsx';
 
 export interface ActionsProps {
   readonly details: ServiceDetails;
@@ -19,10 +20,19 @@ export interface ActionsProps {
 
 export function Actions({ details: { available, may, name: service }, instance }: ActionsProps) {
   if (hello.value === undefined) return null;
-  const { actions, commands } = possibilities(hello.value, service, instance, agentAccess.value, may);
-  if (actions.length + commands.length === 0) return null;
+  const isOfNode = instance.state === 'draining' && nodes.value.get(instance.node)?.isDrained;
+  const allowed = isOfNode ? { remove: hello.value.mayWrite, ...may, drain: false } : may;
+  const { actions, commands } = possibilities(hello.value, service, instance, agentAccess.value, allowed);
+  if (actions.length + commands.length === 0 && !isOfNode) return null;
   return (
     <ConfirmedActions actions={actions} lastOf={instance.isAvailable && available === 1 ? [service] : []}>
+      {isOfNode ? (
+        <p class="note">
+          <a class="link" href={linkTo({ view: 'nodes', item: instance.node })}>
+            Its whole node is drained.
+          </a>
+        </p>
+      ) : null}
       {commands.length === 0 ? null : (
         <details>
           <summary>Maintenance or removal: on {line(instance.node)}</summary>
@@ -83,9 +93,7 @@ export function ConfirmedActions({ actions, children, lastOf }: ConfirmedActions
           <Confirm look={chosen.isFinal || warning !== '' ? 'final' : undefined} isBusy={isBusy}>
             {line(chosen.confirm)}
           </Confirm>
-          <button type="button" onClick={() => choose(undefined)}>
-            Cancel
-          </button>
+          <Cancel isBusy={isBusy} onClick={() => choose(undefined)} />
         </form>
       )}
       {problem === '' ? null : (

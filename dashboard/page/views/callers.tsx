@@ -3,7 +3,7 @@
 import type { CallerRow, ServiceCallers, UsageLimits } from '../../usage/usage-messages.ts';
 import { linkTo } from '../browser/address.ts';
 import { usePolled } from '../browser/polled.ts';
-import { nowMs } from '../browser/state.ts';
+import { hello, nowMs } from '../browser/state.ts';
 import { line } from '../model/shown-text.ts';
 import { clockText } from '../model/time-text.ts';
 import { demandText, limitsText, servicesText } from '../model/usage-text.ts';
@@ -73,7 +73,7 @@ function Caller({ row }: { readonly row: CallerRow }) {
 export function Limits({ limits }: { readonly limits: UsageLimits }) {
   return (
     <ul class="note limits">
-      {limitsText(limits, nowMs.value).map((text) => (
+      {limitsText(limits, nowMs.value, hello.value?.isPartial).map((text) => (
         <li key={text}>
           <bdi>{text}</bdi>
         </li>

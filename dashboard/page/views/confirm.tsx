@@ -34,3 +34,13 @@ export function Confirm({ children, isBusy = false, look, onClick }: ConfirmProp
     </button>
   );
 }
+
+/** What has been sent cannot be taken back. */
+export function Cancel({ isBusy, onClick }: Required<Pick<ConfirmProps, 'isBusy' | 'onClick'>>): JSX.Element {
+  if (isBusy) return <output>Sent. Waiting for the answer…</output>;
+  return (
+    <button type="button" onClick={onClick}>
+      Cancel
+    </button>
+  );
+}

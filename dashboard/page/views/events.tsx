@@ -22,7 +22,7 @@ export function Events() {
   if (!isPaused) shownTimeline.current = timeline.value;
   const [words, atMs] = [useSettled(filterText.value.trim()), chosenMs.value];
   const query = new URLSearchParams({ words, offset: String(-60_000 * new Date().getTimezoneOffset()) });
-  if (atMs !== undefined) query.set('until', String(endOfMinute(atMs)));
+  if (atMs !== undefined) query.set('until', String(atMs));
   const loaded = usePolled<FoundEvents>(`data/events?${query}`, undefined, shownTimeline.current);
   const { entries = [], startMs, total = 0 } = loaded.data ?? {};
   const unrecorded = atMs === undefined ? 'Nothing has been recorded.' : 'Nothing had been recorded by then.';
@@ -58,10 +58,6 @@ export function Events() {
       ) : null}
     </section>
   );
-}
-
-function endOfMinute(atMs: number): number {
-  return (Math.floor(atMs / 60_000) + 1) * 60_000 - 1;
 }
 
 function keyOf({ atMs, revision, kind, service, slot, name }: JournalEntry): string {

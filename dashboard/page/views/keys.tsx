@@ -85,7 +85,7 @@ function LatestEdits() {
     return <p class="note">Choose a key. To export, import or delete many, choose “Folder…” beside an open folder.</p>;
   return (
     <>
-      <h2>Latest changes on dashboards</h2>
+      <h2>Latest changes by dashboards and commands</h2>
       <ol class="edits">
         {data.map((edit) => (
           <li key={edit.revision}>

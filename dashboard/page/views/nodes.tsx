@@ -7,7 +7,7 @@ import { linkTo, place } from '../browser/address.ts';
 import { usePolled } from '../browser/polled.ts';
 import { filterText, nowMs, past, shownNodes, shownServices } from '../browser/state.ts';
 import { shapeOf } from '../model/mark-shapes.ts';
-import { cellOf, matchesNode, type NodeMatrix, nodeMatrix } from '../model/node-matrix.ts';
+import { cellOf, drawnRows, matchesNode, type NodeMatrix, nodeMatrix, rowsMax } from '../model/node-matrix.ts';
 import { line, short } from '../model/shown-text.ts';
 import { clockText } from '../model/time-text.ts';
 import { FilterField } from './filter-field.tsx';
@@ -64,11 +64,16 @@ export function Nodes() {
           </tr>
         </thead>
         <tbody>
-          {found.map((row) => (
-            <NodeLine key={row.name} row={row} release={releases.get(row.name) ?? ''} columns={columns} />
+          {drawnRows(found).map((row, index) => (
+            <NodeLine key={row.name} index={index} row={row} release={releases.get(row.name) ?? ''} columns={columns} />
           ))}
         </tbody>
       </table>
+      {found.length > rowsMax ? (
+        <p class="note">
+          These are {rowsMax} of {found.length} nodes, chosen by their problems. The search finds the others.
+        </p>
+      ) : null}
       {hiddenColumns === 0 ? null : (
         <p class="note">
           {hiddenColumns} more services, {isRestOk ? 'all' : 'not all'} ok.
@@ -79,10 +84,12 @@ export function Nodes() {
 }
 
 function NodeLine({
+  index,
   row,
   release,
   columns,
 }: {
+  readonly index: number;
   readonly release: string;
   readonly row: NodeMatrix['rows'][number];
   readonly columns: NodeMatrix['columns'];
@@ -96,6 +103,7 @@ function NodeLine({
           class="node"
           href={linkTo({ view: 'nodes', item: isSelected ? '' : row.name })}
           aria-current={isSelected}
+          data-row={index}
           title={line(row.name)}
         >
           <bdi>{line(row.name)}</bdi>

@@ -23,6 +23,7 @@ export function Unknown({ of: { data, isRefused, problem } }: { readonly of: Loa
   return (
     <p class="note wrong">
       {line(problem)}
+      {/timed out|no leader/.test(problem) ? '; this needs a majority of the core nodes' : ''}
       {data === undefined ? '' : '. This is the last answer, and may be stale.'}
     </p>
   );

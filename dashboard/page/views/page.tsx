@@ -19,7 +19,6 @@ import {
   nodesCount,
   past,
   serverName,
-  services,
   shownServices,
   signInProblem,
   signIns,
@@ -108,7 +107,7 @@ export function Page() {
 function Count({ view }: { readonly view: View }) {
   if (!isLoaded.value) return null;
   const counts: Partial<Record<View, number | undefined>> = {
-    services: services.value.size,
+    services: shownServices.value.size,
     nodes: nodesCount.value,
     cluster: cluster.value?.members.length,
   };

@@ -2,6 +2,7 @@
 // traffic and callers, the DNS answer, and the command that shows the same.
 
 import { useEffect, useRef } from 'preact/hooks';
+import { labelOfService } from '../../../registry/records/names/dns-label.ts';
 import type { AppliedRule } from '../../../registry/records/routing/applied-rule.ts';
 import type { ServiceDetails as Details, DnsAnswer, IntentionDetails, PastDetails } from '../../messages.ts';
 import type { InstanceLoad, ServiceTraffic } from '../../usage/usage-messages.ts';
@@ -9,6 +10,7 @@ import { amend, linkTo, place } from '../browser/address.ts';
 import { usePolled } from '../browser/polled.ts';
 import { datacenter } from '../browser/server.ts';
 import { flags, hello, isLoaded, nowMs, pastMs, services, shownServices } from '../browser/state.ts';
+import { conditionWords, rowCondition } from '../model/row-condition.ts';
 import { line, lines } from '../model/shown-text.ts';
 import { exactText } from '../model/time-text.ts';
 import { failedText, latencyText, trafficNote } from '../model/usage-text.ts';
@@ -61,11 +63,16 @@ function Present({ label }: { readonly label: string }) {
 function Then({ atMs, label }: { readonly atMs: number; readonly label: string }) {
   const loaded = usePolled<PastDetails>(`data/past?at=${atMs}&service=${encodeURIComponent(label)}`);
   const { instances = [], total } = loaded.data ?? {};
+  const target = [...services.value.values()].find(({ aliases }) => aliases?.includes(label));
   return (
     <>
       <p class="note">Its instances at {exactText(atMs, nowMs.value)}. To change something, go back to now.</p>
       <Unknown of={loaded} />
-      {total === 0 ? <Nothing none="It had no instances." what="instances" /> : null}
+      {total !== 0 ? null : target ? (
+        <AliasNote of={target.name} />
+      ) : (
+        <Nothing none="It had no instances." what="instances" />
+      )}
       <ol class="instances">
         {instances.map(({ id, node, place: address, problem, slot, state, tags }) => (
           <li key={slot} class="then">
@@ -80,6 +87,22 @@ function Then({ atMs, label }: { readonly atMs: number; readonly label: string }
       <More count={(total ?? 0) - instances.length} />
       <EventsLink name={shownServices.value.get(label)?.name ?? label} />
     </>
+  );
+}
+
+/** `of` is its present service, also in the past. */
+function AliasNote({ of }: { readonly of: string }) {
+  const item = labelOfService(of);
+  const row = shownServices.value.get(item);
+  const [state, word] = conditionWords[row === undefined ? 'absent' : rowCondition(row)];
+  return (
+    <p class="note">
+      This name is now an alias of{' '}
+      <a class="link" href={linkTo({ view: 'services', item })}>
+        <bdi>{line(of)}</bdi>
+      </a>
+      . Its clients get the instances and settings of that service: <StateWord state={state} word={word} />
+    </p>
   );
 }
 
@@ -107,12 +130,8 @@ function Content({ details, reload }: { readonly details: Details; readonly relo
   }, []);
   return (
     <>
-      {aliasOf === undefined ? null : (
-        <p class="note">
-          This name is an alias of <bdi>{line(aliasOf)}</bdi>. Its clients get the instances and settings of that
-          service.
-        </p>
-      )}
+      {aliasOf === undefined ? null : <AliasNote of={aliasOf} />}
+      {total === 0 && !aliasOf ? <Nothing none="It has no instances." what="instances" /> : null}
       {aliases === undefined ? null : <p class="note">Aliases: {aliases.map(line).join(', ')}</p>}
       <ol class="instances">
         {instances.map((instance) => (

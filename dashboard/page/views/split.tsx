@@ -4,7 +4,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ServiceDetails, Shares } from '../../messages.ts';
 import { useChange } from '../browser/change.ts';
 import { line, short } from '../model/shown-text.ts';
-import { Confirm } from './confirm.tsx';
+import { Cancel, Confirm } from './confirm.tsx';
 
 /** Further tags of the instances get no field. */
 const otherTagsMax = 8;
@@ -39,8 +39,7 @@ export function SplitActions({
       texts[at] === '' ? [] : { tag, percent: Number(texts[at]) },
     );
     const query = new URLSearchParams({ split: JSON.stringify(shares), was: JSON.stringify(draft!.was) });
-    if (!(await send(`data/split/${encodeURIComponent(label)}?${query}`, 'POST'))) return;
-    setDraft(undefined);
+    if (await send(`data/split/${encodeURIComponent(label)}?${query}`, 'POST')) setDraft(undefined);
     onChange();
   };
   return (
@@ -72,9 +71,7 @@ export function SplitActions({
           ))}
           <p class="note">A tag with 0 gets no traffic. All instances without a share get the remainder.</p>
           <Confirm isBusy={isBusy}>Save the split</Confirm>
-          <button type="button" onClick={() => setDraft(undefined)}>
-            Cancel
-          </button>
+          <Cancel isBusy={isBusy} onClick={() => setDraft(undefined)} />
         </form>
       )}
       {problem === '' ? null : (

@@ -43,9 +43,9 @@ test('events are found by words and by their time', (t) => {
 });
 
 test('a time of day is the last one', (t) => {
-  t.is(lastTimeAt('16:46', startMs + 1), startMs + 1, 'the minute has not ended');
+  t.is(lastTimeAt('16:46', startMs + 1), startMs + 59_999, 'the minute has not ended');
   t.is(lastTimeAt('16:46', startMs + 90_000), startMs + 59_999, 'as the minute ended');
   t.is(lastTimeAt('16:47', startMs), new Date(2026, 11, 16, 16, 48).getTime() - 1, 'yesterday');
-  t.is(lastTimeAt('16:46', startMs - 5_000), startMs, 'it has just begun');
+  t.is(lastTimeAt('16:46', startMs - 5_000), startMs + 59_999, 'it has just begun');
   t.is(lastTimeAt('', startMs), undefined);
 });

@@ -7,7 +7,7 @@ import { drainText } from '../../../dashboard/page/model/drain-text.ts';
 import { jsonLayout } from '../../../dashboard/page/model/json-layout.ts';
 import { lineDiff } from '../../../dashboard/page/model/line-diff.ts';
 import { marksMax, marksOf } from '../../../dashboard/page/model/mark-shapes.ts';
-import { nodeInstances, nodeMatrix } from '../../../dashboard/page/model/node-matrix.ts';
+import { drawnRows, nodeInstances, nodeMatrix } from '../../../dashboard/page/model/node-matrix.ts';
 import { hashOf, placeOf } from '../../../dashboard/page/model/place.ts';
 import { line, lines, short } from '../../../dashboard/page/model/shown-text.ts';
 import { steadyOrder } from '../../../dashboard/page/model/steady-order.ts';
@@ -145,4 +145,10 @@ test('commands name the cluster of the page, unless they find it by themselves',
     clusterFlags({ endpoints: 'https://a:1', access }, 'x'),
     ' --endpoints https://a:1 --cacert /tls/ca.crt --user rollcall-reader',
   );
+});
+
+test('of too many nodes, those with problems are drawn', (t) => {
+  const rows = Array.from({ length: 1_000 }, (_, at) => ({ name: `n${at}`, answered: at === 900 ? 0 : 1, total: 1 }));
+  const names = drawnRows(rows).map(({ name }) => name);
+  t.deepEqual([names.length, names[0], names.at(-1)], [200, 'n0', 'n900']);
 });

@@ -175,8 +175,11 @@ withChromium('the callers of an alias are on its map, in the search, and among t
   t.regex(await details(page).getByRole('list', { name: 'Hosts that use it' }).innerText(), /home/);
   await link(page, 'Its callers').click();
   await item(page, /home.*proxy · as basket/).waitFor();
+  await details(page)
+    .getByText(/alias of cart.*service: ok/)
+    .waitFor();
   await page.getByRole('searchbox').fill('basket');
-  await link(page, 'cart').click();
+  await row(page, /^cart/).getByRole('link').dblclick();
   await details(page).getByText('cart-1', { exact: true }).waitFor();
   await item(page, /home.*proxy · as basket/).waitFor();
 });
@@ -252,6 +255,28 @@ withChromium('neither a double click nor a repeated key confirms anything', asyn
   t.deepEqual([changes, complaints], [[], []]);
 });
 
+withChromium('with eight tabs, a drain is carried out and reaches all; what is sent has no Cancel', async (t) => {
+  await register('tabs-1');
+  const { page } = await open(t, 'services?filter=tabs');
+  const tabs = [page];
+  while (tabs.length < 8) {
+    tabs.push(await page.context().newPage());
+    await tabs.at(-1).goto(page.url());
+    await row(tabs.at(-1), /^tabs.*1\/1/).waitFor();
+  }
+  const [last, held] = [tabs.at(-1), Promise.withResolvers<void>()];
+  await last.route('**/data/instance/*', (route) => held.promise.then(() => route.continue()));
+  await link(last, 'tabs').click();
+  await details(last).getByText('tabs-1', { exact: true }).click();
+  await button(last, 'Drain…').click();
+  await button(last, 'Drain tabs-1').click();
+  await last.getByText('Sent. Waiting for the answer…').waitFor();
+  t.is(await button(last, 'Cancel').count(), 0);
+  held.resolve();
+  for (const tab of tabs) await row(tab, /^tabs.*0\/1/).waitFor();
+  await send(`${host}/v1/agent/service/deregister/tabs-1`);
+});
+
 withChromium('the drain of an instance outlasts that of its host', async (t) => {
   const other = await startHost(t, 'pair');
   for (const id of ['duo-1', 'duo-2']) await register(id, {}, other.url);
@@ -265,6 +290,10 @@ withChromium('the drain of an instance outlasts that of its host', async (t) => 
   await page.goto(`${core}/ui/#/nodes/pair`);
   await carryOut(page, 'Drain…', 'Drain all instances on pair');
   await item(page, /draining.*duo-2/).waitFor();
+  await page.goto(`${core}/ui/#/services/duo`);
+  await link(page, 'Its whole node is drained.').waitFor();
+  t.is(await button(page, 'Undo the drain…').count(), 0);
+  await link(page, 'Its whole node is drained.').click();
   await carryOut(page, 'Undo the drain…', 'Put the node back');
   await item(page, /passing.*duo-2/).waitFor();
   t.is(await item(page, /draining.*duo-1/).count(), 1);

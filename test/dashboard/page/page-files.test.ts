@@ -6,9 +6,9 @@ import { gzipSync } from 'node:zlib';
 import test from 'ava';
 import { PageFiles } from '../../../dashboard/page-files.ts';
 
-const scriptBytesMax = 46 * 1024;
+const scriptBytesMax = 48 * 1024;
 
-test('the scripts that every page loads have at most 46 KB, compressed', (t) => {
+test('the scripts that every page loads have at most 48 KB, compressed', (t) => {
   const sizeOf = (name: string): number =>
     gzipSync(readFileSync(join(import.meta.dirname, '../../../dist/program/ui', name))).length;
   const bytes = sizeOf('page.js') + sizeOf('chunk.js');

@@ -68,6 +68,21 @@ withChromium('after a sign-out in another tab, the next person finds neither a d
   t.notRegex(await traces(page), ofDraft);
 });
 
+withChromium('Back does not lead the next person to the name of a draft', async (t) => {
+  const page = await open(t);
+  await signIn(page, 'anna');
+  await beginDraft(page, 'app/layoffs');
+  await page.getByRole('link', { name: 'Services' }).click();
+  await button(page, 'Sign out').click();
+  await button(page, 'Discard 1 draft and sign out').click();
+  await signIn(page, 'ben');
+  await page.goBack();
+  await link(page, 'New key').waitFor();
+  t.notRegex(await traces(page), ofDraft);
+  await page.getByRole('link', { name: 'Map' }).click();
+  await page.getByText('No host that you may see has reported').waitFor();
+});
+
 withChromium('a draft outlives the session for its own user only, and a sign-out asks first', async (t) => {
   const page = await open(t);
   page.on('dialog', (dialog) => void dialog.accept());
