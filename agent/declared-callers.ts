@@ -1,8 +1,8 @@
 // The callers that programs have declared through the agent's API (api/program-callers.ts). A declaration lasts while
 // its program keeps asking. Those of the last process count until their programs have had time to ask again.
 
+import { withDeadline } from '../common/runtime/at-most.ts';
 import type { Clock, Timer } from '../common/runtime/clock.ts';
-import { waitUntil } from '../common/runtime/wait.ts';
 import type { HostIntentions } from '../network/intentions/host-intentions.ts';
 import type { LocalFacts } from '../network/intentions/knowledge.ts';
 import type { Sender } from '../network/intentions/plan.ts';
@@ -31,14 +31,13 @@ export class DeclaredCallers implements CallerGuard {
     return { callers: [...this.#declared], isComplete: this.#returning === undefined };
   }
 
-  /** Resolves when the gate knows of it, so that the first answer is no refusal. */
+  /** Resolves when the gate and the kernel know of it, so that the first call is not refused. */
   async declare(name: string, sender: Sender): Promise<() => void> {
     const [users, containers] = typeof sender === 'number' ? [[sender], []] : [[], [sender]];
     const [caller, { gate }] = [{ name, isWhole: false, users, containers }, this.#intentions];
     this.#declared.add(caller);
     this.#intentions.changed();
-    const isMet = (): boolean => !gate.lacksCaller(name, sender);
-    await waitUntil(this.#clock, { isMet, changes: gate.onChange, timeoutMs: planMsMax });
+    if (gate.allows(name)) await withDeadline(this.#clock, planMsMax, this.#intentions.applyNow(), () => {});
     return () => {
       this.#declared.delete(caller);
       this.#intentions.changed();

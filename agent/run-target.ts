@@ -55,6 +55,8 @@ export interface RunSurroundings {
 
 export interface RunTarget {
   readonly node: string;
+  /** What the default id begins with. */
+  readonly idStart: string;
   readonly hostAddress: HostAddress;
   /** The address is still being looked for, and may be known in a moment. */
   readonly seeksAddress: boolean;
@@ -107,6 +109,7 @@ function clusterTarget({ environment, identity: { address, node }, values }: Tar
   const hasUser = values.user !== '';
   return {
     node,
+    idStart: node,
     hostAddress,
     seeksAddress: true,
     usesAgent: false,
@@ -145,6 +148,7 @@ function agentTarget(
   if (first !== undefined) onFacts(first);
   return {
     node: first?.node ?? identity.node,
+    idStart: first?.isElsewhere ? first.address : (first?.node ?? identity.node),
     hostAddress: {
       get current() {
         return current;

@@ -79,7 +79,7 @@ export async function run(request: RunRequest): Promise<number> {
   const { hostAddress, node } = target;
   const reachFlags = target.usesAgent ? undefined : isHostCluster ? '' : endpointFlags(values.endpoints);
   const defaults = { node, mark: idMark };
-  const id = idOn(node);
+  const id = idOn(target.idStart);
   await using closers = new AsyncDisposableStack();
   closers.adopt(target, close);
   const ofKeys = await readKeyVariables(values.envFrom, target, environment);

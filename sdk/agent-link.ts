@@ -73,7 +73,8 @@ export class AgentLink {
     const [status, answer] = [response.statusCode ?? 0, (await text(response)).trim()];
     if (status === 200) return answer === '' ? undefined : JSON.parse(answer);
     const reason = status === 404 ? 'it is not an agent of Rollcall' : answer.slice(0, 300);
-    if (status >= 500 || status === 408 || status === 429) throw new Error(reason);
+    const mayPass = (status >= 500 && !answer.startsWith('No path to datacenter')) || status === 408 || status === 429;
+    if (mayPass) throw new Error(reason);
     throw new AgentRefusal(status, `the agent at ${this.address} refuses it: ${reason}`);
   }
 

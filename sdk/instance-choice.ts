@@ -17,6 +17,8 @@ export interface Target {
   calls: number;
   /** On the monotonic clock. Until then, the others are preferred. */
   pausedUntilMs: number;
+  /** The length of that pause; 0 if the instance has answered since its last failure. */
+  pauseMs: number;
 }
 
 /** The instances of one priority. */
@@ -26,8 +28,8 @@ interface Level {
   readonly ends: readonly number[];
 }
 
-/** After a connection has failed. */
-const pauseMs = 2_000;
+/** After a connection has failed. One call then tries the instance, and the pause doubles until it answers. */
+const pausesMs = { first: 2_000, max: 30_000 } as const;
 /** Steps of the golden ratio spread the calls evenly over any shares, without a random number. */
 const step = (Math.sqrt(5) - 1) / 2;
 
@@ -50,7 +52,7 @@ export class InstanceChoice {
       const targetOf = ({ hostPort, key }: ListedInstance): Target =>
         targets.getOrInsertComputed(
           `${key} ${hostPort}`,
-          (id) => before.get(id) ?? { key, hostPort, calls: 0, pausedUntilMs: 0 },
+          (id) => before.get(id) ?? { key, hostPort, calls: 0, pausedUntilMs: 0, pauseMs: 0 },
         );
       return { targets: level.map(targetOf), ends: level.map(({ share }) => (sum += share)) };
     });
@@ -61,14 +63,17 @@ export class InstanceChoice {
   /** One that has not been tried. A paused one is still better than none. */
   next(tried: readonly Target[]): Target | undefined {
     const nowMs = performance.now();
-    return (
-      this.#among((target) => target.pausedUntilMs <= nowMs && !tried.includes(target)) ??
-      this.#among((target) => !tried.includes(target))
-    );
+    const due = this.#among((target) => target.pausedUntilMs <= nowMs && !tried.includes(target));
+    if (due?.pauseMs) this.pause(due, Math.min(2 * due.pauseMs, pausesMs.max));
+    return due ?? this.#among((target) => !tried.includes(target));
   }
 
-  pause(target: Target): void {
-    target.pausedUntilMs = performance.now() + pauseMs;
+  pause(target: Target, ms: number = target.pauseMs || pausesMs.first): void {
+    [target.pauseMs, target.pausedUntilMs] = [ms, performance.now() + ms];
+  }
+
+  resume(target: Target): void {
+    target.pauseMs = target.pausedUntilMs = 0;
   }
 
   /** The open calls at the instances that have left the list, by key. */

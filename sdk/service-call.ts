@@ -51,7 +51,7 @@ export class ServiceCall implements Handler {
   }
 
   onRequestUpgrade(...upgrade: Arguments<'onRequestUpgrade'>): void {
-    this.#ended();
+    this.#parts.choice.resume(this.#ended());
     this.#handler.onRequestUpgrade?.(...upgrade);
   }
 
@@ -62,6 +62,7 @@ export class ServiceCall implements Handler {
 
   onResponseStart(...head: Arguments<'onResponseStart'>): void {
     this.#stage = 'answered';
+    this.#parts.choice.resume(this.#tried.at(-1)!);
     this.#handler.onResponseStart?.(...head);
   }
 

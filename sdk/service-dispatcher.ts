@@ -16,7 +16,7 @@ export interface DispatcherOptions extends AgentOptions {
 }
 
 /** What Node's own `fetch` takes. It is also a dispatcher of the package undici. */
-export type FetchDispatcher = import('undici-types').Dispatcher & Dispatcher;
+export type FetchDispatcher = Dispatcher & import('undici-types').Dispatcher;
 
 declare global {
   // TypeScript's library for browsers, which is the default, lacks this field.

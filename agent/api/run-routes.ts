@@ -15,7 +15,8 @@ import { type AgentFacts, type RunAnswer, runPath } from '../sources/run-message
 export function addRunRoutes(router: Routes, { bodies, control }: ControlOptions): void {
   const facts = ({ req }: Context): AgentFacts => {
     const { node, address, usesCredentials = false } = control.self();
-    return { node, address: addressElsewhere(req, address) ?? address, usesCredentials };
+    const elsewhere = addressElsewhere(req, address);
+    return { node, address: elsewhere ?? address, usesCredentials, ...(elsewhere && { isElsewhere: true }) };
   };
   router.get(runPath, reads('nothing'), (context) => {
     setJsonBody(context, facts(context));

@@ -61,7 +61,7 @@ export function runDefinition(flags: RunFlags, defaults: RunDefaults): ServiceDe
     ...(flags.service === '' ? {} : { service: flags.service }),
     ...(port === undefined ? {} : { port }),
     ...(id === '' ? {} : { id }),
-    protocol: flags.protocol || undefined,
+    protocol: flags.protocol || (flags.check === 'grpc' ? 'grpc' : undefined),
     tags: flags.tag,
     weight: flags.weight,
     priority: flags.priority,

@@ -17,6 +17,8 @@ export interface AgentFacts {
   readonly address: string;
   /** The agent has a user or a certificate for the cluster. */
   readonly usesCredentials: boolean;
+  /** The wrapper runs on another machine, which has `address`. That then begins its default id, in place of `node`. */
+  readonly isElsewhere?: boolean;
 }
 
 /** The body of a PUT. It is always complete, so a repeat restores what an agent has lost. */

@@ -44,7 +44,9 @@ export class RunSource {
     const aliveId = aliveCheckId(wrapper);
     const report = readReport(body);
     const placed = address && !report.service.address ? { ...report.service, address } : report.service;
-    const api = registrationOf({ ...report, service: placed }, { aliveId, node });
+    // The default id must differ between containers, and between processes without a port.
+    const idStart = [address ?? node, ...(placed.port ? [] : [wrapper.slice(0, 6)])].join('-');
+    const api = registrationOf({ ...report, service: placed }, { aliveId, node: idStart });
     const { id } = api.definition;
     permit?.(...registrationNeeds(stateOf(table, node), api.definition));
     const own = this.#serviceOf(aliveId);

@@ -72,7 +72,7 @@ export async function checkCaller(session: Session, caller: string, isAccepted: 
   const declared = await readDeclaredCallers(session);
   if (declared.has(caller) || obstacleNotes([caller], await readGuardRecords(session)).length > 0) return;
   const cause = `no host declares the caller "${caller}"`;
-  const advice = `add ${caller}=USER to --callers (ROLLCALL_HOST_CALLERS) on its host, or ${caller} for the whole machine`;
+  const advice = `start it with "rollcall run --uses" or the SDK, or add ${caller}=USER to --callers (ROLLCALL_HOST_CALLERS) on its host, or ${caller} for the whole machine`;
   const services = isAccepted ? [] : (await readServiceNames(session)).map(labelOfService);
   if (!isAccepted && !services.includes(caller)) {
     const similar = suggestion(nearestNames(caller, new Set([...declared, ...services]), suggestionsMax));

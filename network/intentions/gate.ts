@@ -137,11 +137,9 @@ export class Gate {
     return refusal && `the intention of ${service} refuses ${caller}; ${advice}`;
   }
 
-  /** Whether an intention allows this caller, and the plan does not have its program yet. */
-  lacksCaller(caller: string, sender: Sender): boolean {
-    const { intentions = new Map<string, StoredIntention>(), machine } = this.#state ?? {};
-    const { containers = [], users = [] } = machine?.callers.find(({ name }) => name === caller) ?? {};
-    return ![...users, ...containers].includes(sender) && intentions.values().some((it) => it.callers.includes(caller));
+  /** Whether any intention allows this caller. */
+  allows(caller: string): boolean {
+    return this.#state?.intentions.values().some(({ callers }) => callers.includes(caller)) === true;
   }
 
   /** Why the client may not get an instance of another datacenter in place of ours. No guard of ours checks that. */

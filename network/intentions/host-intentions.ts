@@ -121,6 +121,11 @@ export class HostIntentions {
     if (this.#planned !== undefined || this.#knowledge.intentions.size > 0) this.#task.want();
   }
 
+  /** Resolves when the proxy and the kernel follow the present local facts, or that has failed. */
+  async applyNow(): Promise<void> {
+    await this.#task.runNow();
+  }
+
   /** Whether the instance with this name, registered address and default port reports its guard. */
   isGuarded(service: string, host: string, port: number): boolean {
     return this.reported.has(offerText({ service: labelOfService(service), host, port }));

@@ -1,6 +1,7 @@
 // One name of `rollcall run --uses`, as the agent knows it. This process is a direct client of the agent
 // (registry/direct/DESIGN.md): it asks for a copy of the service again and again, and reports what it still has open.
 
+import { silentLogger } from '../../common/log.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { jsonAs } from '../../common/runtime/json-in.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
@@ -71,7 +72,8 @@ export class CopiedService implements UsedService {
     this.destination = { service: name.service, tag: name.tag, id: name.id };
     this.loaded = this.#first.promise;
     this.#sources = new CopiedSources();
-    this.#resolver = new Resolver({ sources: this.#sources, zone: ownZone, node, onChange, clock, log });
+    // The agent logs each failover.
+    this.#resolver = new Resolver({ sources: this.#sources, zone: ownZone, node, onChange, clock, log: silentLogger });
     this.vacancies = new Vacancies(this.#resolver);
     this.balancer = new Balancer({
       resolver: this.#resolver,

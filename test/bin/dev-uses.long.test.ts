@@ -3,6 +3,7 @@
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
+import { root } from '../docs/project-files.ts';
 import { eventually } from '../harness/eventually.ts';
 import { IsolatedMachine, missingIsolation } from '../harness/isolated-machine.ts';
 import { execute, rollcallBin, spawnRollcall, temporaryDirectory } from '../harness/rollcall.ts';
@@ -73,6 +74,18 @@ isolated(
     t.like(await other.run([...run('--service=shop --port=0 --uses=prices'), 'sh', '-c', 'curl -s $PRICES_URL']), {
       stdout: '4.20',
     });
+
+    // Replicas have the same port, and workers have none.
+    const replica = other.start([...run('--service=prices --port=9000 --check=http:/'), ...serving('4.20')]);
+    t.teardown(() => replica.end('SIGTERM'));
+    const program = `const { register } = await import('${join(root, 'sdk/sdk.ts')}');
+      for (const port of [1, undefined, undefined]) await register({ service: 'job', port, checks: [] });
+      setInterval(() => {}, 1000);`;
+    for (const each of [one, other])
+      each.start([process.execPath, '-e', program], { CONSUL_HTTP_ADDR: '10.1.0.1:8500' });
+    await eventually('all of them', async () =>
+      /^job +6 +6 .*^prices +2 +2 /ms.test(await machine.shell(`${rollcall.join(' ')} service list`)),
+    );
   },
 );
 

@@ -1,5 +1,7 @@
 // Intentions treat the command of `rollcall run --uses` as its service: real hosts, guards and kernels.
 
+import { join } from 'node:path';
+import { root } from '../docs/project-files.ts';
 import { eventually } from '../harness/eventually.ts';
 import { missingIsolation } from '../harness/isolated-machine.ts';
 import { testUnless } from '../harness/tools.ts';
@@ -7,14 +9,16 @@ import { rollcall } from '../virtual/virtual-world.ts';
 import { GuardedWorld } from './guarded-world.ts';
 import { echo, isAlive, session } from './programs.ts';
 
-const [alice, mallory] = [1001, 1002];
+const [alice, mallory, carol] = [1001, 1002, 1003];
+const token = 'the-token-of-this-host-0123456789';
 
 testUnless(missingIsolation('ss', 'curl', 'setpriv'))(
   'a program calls as its service, and no other user gets in by that name or by its port',
   async (t) => {
     const world = await GuardedWorld.create(t);
-    const [data, app] = await Promise.all([
+    const [data, lone, app] = await Promise.all([
       world.join('data'),
+      world.join('lone', { flags: [`--callers=billing=${alice}`, `--http-token=${token}`] }),
       world.join('app', { flags: [`--callers=billing=${alice}`] }),
     ]);
     await echo(data.machine, [5432]);
@@ -65,6 +69,13 @@ testUnless(missingIsolation('ss', 'curl', 'setpriv'))(
     );
     t.regex(other.run.stderr, /the intention of db refuses other; "rollcall intention allow other db" admits it/);
     t.regex(forged.run.stderr, /refuses shop; .*--callers shop=USER/);
+
+    // The SDK's first call follows its declaration at once. The echo is no HTTP, but it was reached.
+    await change('allow job db --force');
+    const job = `const { dispatcher } = await import('${join(root, 'sdk/sdk.ts')}');
+      process.setuid(${carol});
+      await fetch('http://db/', { dispatcher: dispatcher({ caller: 'job', token: '${token}' }) }).catch(({ cause }) => console.log(cause.name))`;
+    t.like(await lone.machine.run([process.execPath, '-e', job]), { stdout: 'HTTPParserError\n' });
 
     await change('revoke billing db');
     await app.host.restart();

@@ -7,6 +7,7 @@ import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import test from 'ava';
 import { request } from 'undici';
+import { InstanceChoice } from '../../sdk/instance-choice.ts';
 import { AgentRefusal, dispatcher, register } from '../../sdk/sdk.ts';
 import { read, root } from '../docs/project-files.ts';
 import { eventually } from '../harness/eventually.ts';
@@ -46,6 +47,23 @@ test('a request with any body gets another instance if its connection is refused
   );
 });
 
+test('after each pause, one call tries an instance that has failed', (t) => {
+  const choice = new InstanceChoice();
+  choice.replace(['lost', 'spare'].map((key, priority) => ({ key, hostPort: key, priority, share: 1 })));
+  const lost = choice.next([]);
+  choice.pause(lost);
+  const afterPause = () => {
+    lost.pausedUntilMs = 0;
+    return [choice.next([]).key, choice.next([]).key, lost.pauseMs].join();
+  };
+  t.deepEqual(
+    Array.from({ length: 5 }, afterPause),
+    [4_000, 8_000, 16_000, 30_000, 30_000].map((ms) => `lost,spare,${ms}`),
+  );
+  choice.resume(lost);
+  t.is(afterPause(), 'lost,lost,0');
+});
+
 test('only a safe request is repeated after an instance may have seen it', async (t) => {
   const site = await startXdsSite(t);
   await site.put('prices', 'broken', { port: await serve(t, (it) => it.socket.destroy()), priority: 0 });
@@ -63,6 +81,7 @@ test('other names pass through, and a service that has lost its instances never 
   const others = ['minio', 'www.example.com', 'web.service.consul', 'vm.node.consul', 'vm.node.rollcall.internal'];
   for (const host of others) t.is((await failure(`http://${host}/`)).syscall, 'getaddrinfo');
   t.regex((await failure('http://absent.service.rollcall.internal/')).message, /has no available instance/);
+  t.regex((await failure('http://web.service.dc9.rollcall.internal/')).message, /refuses it: No path to datacenter/);
   await site.put('minio', 'a', { port });
   await eventually('the new service', async () => (await fetch('http://minio/', options).catch(() => ({}))).ok);
   await site.must('del /rollcall/services/minio/a');
@@ -113,7 +132,7 @@ withTools('npm', 'tar')("the package type-checks in an empty project, and runs t
 export const others = () => [
   undici.setGlobalDispatcher(dispatcher()),
   undici.request('http://a/', { dispatcher: dispatcher() }),
-  undici.fetch('http://a/', { dispatcher: dispatcher() }),
+  undici.fetch('http://a/', { dispatcher: dispatcher().compose(undici.interceptors.retry()) }),
 ];`;
   writeFileSync(join(project, 'shop.mts'), example.replaceAll('8080', port) + withUndici);
   for (const flags of [[], ['--lib', 'esnext', '--exactOptionalPropertyTypes']]) {

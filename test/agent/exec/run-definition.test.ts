@@ -42,6 +42,11 @@ for (const [check, target] of targets) {
   });
 }
 
+test('a gRPC check says the protocol, unless a flag does', (t) => {
+  const protocolWith = (protocol) => runDefinition({ ...flags, check: 'grpc', protocol }, defaults).protocol;
+  t.deepEqual([protocolWith(''), protocolWith('tcp')], ['grpc', 'tcp']);
+});
+
 const refused: readonly (readonly [change: Partial<RunFlags>, message: string])[] = [
   [{ service: '' }, '--service: is required'],
   [{ port: undefined, check: 'tcp' }, '--check: tcp needs --port, or write tcp:HOST:PORT'],
