@@ -29,6 +29,7 @@ const notWritten = [
   '/rollcall/usage/retired/',
   '/rollcall/registry/format',
   '/rollcall/registry/backlog',
+  '/rollcall/registry/summary',
   '/rollcall/registry/jitter',
   '/rollcall/registry/own-datacenter',
   '/rollcall/usage/well-known',
