@@ -89,7 +89,7 @@ function blockingRoutes(ids: Ids): Readonly<Record<string, Row>> {
 
 const withoutIndex = [
   // They have a hash, or are polled.
-  ...['rollcall/resolve/:name', 'rollcall/traefik'],
+  ...['rollcall/resolve/:name', 'rollcall/copy/:name', 'rollcall/traefik'],
   ...['agent/checks', 'agent/health/service/id/*id', 'agent/health/service/name/*id', 'agent/members', 'agent/metrics'],
   ...['agent/monitor', 'agent/self', 'agent/service/*id', 'agent/services', 'agent/version', 'acl/replication'],
   ...['catalog/datacenters', 'status/leader', 'status/peers', 'rollcall/callers/:service', 'rollcall/registry'],
