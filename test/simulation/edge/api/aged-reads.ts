@@ -3,6 +3,7 @@
 // lacks. Its true age is the time from the first acknowledgement of one of those to the request.
 
 import type { Random } from '../../../../common/runtime/random.ts';
+import { journalRecords } from '../../../../registry/records/journal/journal-batch.ts';
 import type { ApiHost } from './api-host.ts';
 import { outageExcuses } from './excuses.ts';
 import type { Reply } from './memory-port.ts';
@@ -36,7 +37,9 @@ export class AgedReads {
     this.#world = world;
     this.#random = random;
     world.store.listeners.push((_, changes) => {
-      for (const { value = '' } of changes) {
+      for (const { key, value = '' } of changes) {
+        // Its entries repeat earlier tags.
+        if (key.startsWith(journalRecords.prefix)) continue;
         for (const [mark, subject] of value.matchAll(markPattern)) this.#marks[subject as Subject].push(mark);
       }
     });

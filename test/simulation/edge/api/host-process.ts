@@ -94,7 +94,7 @@ export async function startHost(parts: HostParts): Promise<(signal: Signal) => P
     isStarting: () => false,
   });
   api.serve();
-  registry.include(opened.begin(Promise.resolve()).written);
+  registry.include(opened.begin(Promise.resolve()).written, () => opened.agent.publisher.expectedServices());
   shared.campaign();
   return async (signal) => {
     const handsOver = signal === 'SIGTERM';
