@@ -358,6 +358,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['dashboard/page/views/drain-progress.tsx', "the browser's timers"],
   ['dashboard/page/browser/key-lists.ts', "the browser's timers"],
   ['dashboard/page/browser/polled.ts', "the browser's timers"],
+  ['dashboard/page/browser/tabs.ts', "the browser's timers and random numbers"],
   ['dashboard/page/browser/sorting.ts', "the browser's timers"],
   ['dashboard/page/browser/user-first.ts', "the browser's clock and timers"],
 ]);

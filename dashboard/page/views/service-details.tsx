@@ -1,8 +1,8 @@
 // One service: each instance with the reason why it is answered or not, those that disappeared, its
 // traffic and callers, the DNS answer, and the command that shows the same.
 
-import { useEffect, useRef } from 'preact/hooks';
-import { labelOfService } from '../../../registry/records/names/dns-label.ts';
+import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
+import type { ServiceRow } from '../../../registry/overview/rows.ts';
 import type { AppliedRule } from '../../../registry/records/routing/applied-rule.ts';
 import type { ServiceDetails as Details, DnsAnswer, IntentionDetails, PastDetails } from '../../messages.ts';
 import type { InstanceLoad, ServiceTraffic } from '../../usage/usage-messages.ts';
@@ -63,13 +63,13 @@ function Present({ label }: { readonly label: string }) {
 function Then({ atMs, label }: { readonly atMs: number; readonly label: string }) {
   const loaded = usePolled<PastDetails>(`data/past?at=${atMs}&service=${encodeURIComponent(label)}`);
   const { instances = [], total } = loaded.data ?? {};
-  const target = [...services.value.values()].find(({ aliases }) => aliases?.includes(label));
+  const target = rowOfAlias(label);
   return (
     <>
       <p class="note">Its instances at {exactText(atMs, nowMs.value)}. To change something, go back to now.</p>
       <Unknown of={loaded} />
       {total !== 0 ? null : target ? (
-        <AliasNote of={target.name} />
+        <AliasNote label={label} of={target.name} />
       ) : (
         <Nothing none="It had no instances." what="instances" />
       )}
@@ -90,9 +90,13 @@ function Then({ atMs, label }: { readonly atMs: number; readonly label: string }
   );
 }
 
+function rowOfAlias(label: string): ServiceRow | undefined {
+  return [...services.value.values()].find(({ aliases }) => aliases?.includes(label));
+}
+
 /** `of` is its present service, also in the past. */
-function AliasNote({ of }: { readonly of: string }) {
-  const item = labelOfService(of);
+function AliasNote({ label, of }: { readonly label: string; readonly of: string }) {
+  const item = rowOfAlias(label)?.label ?? of;
   const row = shownServices.value.get(item);
   const [state, word] = conditionWords[row === undefined ? 'absent' : rowCondition(row)];
   return (
@@ -124,13 +128,14 @@ function EventsLink({ name }: { readonly name: string }) {
 
 function Content({ details, reload }: { readonly details: Details; readonly reload: () => void }) {
   const { aliases, aliasOf, label, name, instances, total, gone, dns, rules, virtual, command } = details;
-  useEffect(() => {
+  // Before the first paint, so that a click cannot close what has just opened.
+  useLayoutEffect(() => {
     const [worst] = instances;
     if (worst && worst.state !== 'passing' && place.peek().instance === undefined) amend({ instance: worst.slot });
   }, []);
   return (
     <>
-      {aliasOf === undefined ? null : <AliasNote of={aliasOf} />}
+      {aliasOf === undefined ? null : <AliasNote label={label} of={aliasOf} />}
       {total === 0 && !aliasOf ? <Nothing none="It has no instances." what="instances" /> : null}
       {aliases === undefined ? null : <p class="note">Aliases: {aliases.map(line).join(', ')}</p>}
       <ol class="instances">

@@ -163,9 +163,7 @@ withChromium('the callers of an alias are on its map, in the search, and among t
   await run('service alias set basket cart');
   await eventually('the report of the host', async () => {
     const call = get({ host: '127.0.0.1', port: proxyPort, headers: { host: 'basket.service.rollcall.internal' } });
-    await new Promise((resolve, reject) =>
-      call.on('response', (it) => it.resume().on('end', resolve)).on('error', reject),
-    );
+    (await nextEvent(call, 'response'))[0].resume();
     return /home/.test(await run('service callers basket'));
   });
   const { page } = await open(t, 'map');
