@@ -1,7 +1,7 @@
 // The tier that clients get for one kind of question about a service, such as one tag. It has the
 // history that going back needs; registry/records/routing/nearest-tier.ts ranks the tiers. Pure.
 
-import { emptySelection, partOf, type Selection } from '../catalog/selection.ts';
+import { emptySelection, type InstanceEntry, partOf, type Selection } from '../catalog/selection.ts';
 import type { ServiceEntry } from '../catalog/service-entry.ts';
 import type { Obstacle, ServiceNeed, Source } from '../catalog/source.ts';
 import { isInZone } from '../records/instances/locality.ts';
@@ -9,6 +9,7 @@ import { gradeOf, rankTiers, type Tier } from '../records/routing/nearest-tier.t
 import type { ServicePolicy } from '../records/routing/service-policy.ts';
 import type { Split } from '../records/routing/split.ts';
 import { hasLastResort, type Selector, withSplit, withWarnings } from './selector.ts';
+import { bestOf } from './shares.ts';
 
 /** A datacenter, or the client's zone in its own, and what it is asked for. */
 export interface TierSource {
@@ -54,6 +55,8 @@ export class SelectedTier implements Tier {
   /** That of the selector. */
   readonly key: string;
   readonly #inDatacenter: Selection;
+  /** The best priority of the datacenter. Being near promotes no standby, so a zone has no worse instance. */
+  readonly #priority: number;
   #inZone: Selection | undefined;
 
   constructor({ entry, label, place, split }: PlaceState, selector: Selector, admit: (all: Selection) => Selection) {
@@ -72,11 +75,15 @@ export class SelectedTier implements Tier {
     const admitted = admit(selected);
     const isSplit = split.length > 0 && admitted.size > 0 && selector.follows?.(split);
     this.#inDatacenter = isSplit ? withSplit(admitted, split) : admitted;
-    const { serving } = this.#inDatacenter;
+    const { serving, traits } = this.#inDatacenter;
+    const best = zone !== undefined && traits.isTiered ? bestOf(serving)[0] : undefined;
+    this.#priority = best?.instance.priority ?? Number.POSITIVE_INFINITY;
     this.passing =
-      zone === undefined
-        ? serving.length
-        : serving.reduce((sum, each) => sum + Number(isInZone(each.instance, zone)), 0);
+      zone === undefined ? serving.length : serving.reduce((sum, each) => sum + Number(this.#isNear(each, zone)), 0);
+  }
+
+  #isNear({ instance }: InstanceEntry, zone: string): boolean {
+    return instance.priority <= this.#priority && isInZone(instance, zone);
   }
 
   /** Valid until the service changes. The selection of a zone is made when somebody needs it. */
@@ -86,7 +93,7 @@ export class SelectedTier implements Tier {
     if (zone === undefined) return all;
     this.#inZone ??= partOf(
       all,
-      [...all.members()].filter(({ instance }) => isInZone(instance, zone)),
+      [...all.members()].filter((member) => this.#isNear(member, zone)),
     );
     return this.#inZone;
   }

@@ -299,6 +299,25 @@ test('a datacenter that is removed is no longer used or read', async (t) => {
   t.true(world.etcd.dc2.watches < watches);
 });
 
+test("a standby in the client's zone is used only when no better instance is left", async (t) => {
+  const world = await ThreeSites.started('all', (it) => {
+    it.put(11, { zone: 'a', priority: 2 });
+    it.put(12, { zone: 'b' });
+    it.policy('web', { preferZone: true });
+  });
+  const triedAfter = async (ms: number) => {
+    await world.after(ms);
+    return tried(world, { service: 'web' });
+  };
+  t.deepEqual(await triedAfter(1_000), [12, 11]);
+  world.put(12, { zone: 'b', ...failing });
+  t.deepEqual(await triedAfter(1_000), [11]);
+  world.put(12, { zone: 'b' });
+  t.deepEqual(await triedAfter(1_000), [12, 11]);
+  world.put(13, { zone: 'a' });
+  t.deepEqual(await triedAfter(11_000), [13, 12, 11]);
+});
+
 test('the proxy tries the farther tiers when the near instances refuse it', async (t) => {
   const world = await ThreeSites.started('all', usual);
   t.is(world.balancer.pending({ service: 'web' }), undefined);
