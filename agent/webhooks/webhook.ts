@@ -11,8 +11,10 @@ import type { JournalEntry } from '../../registry/records/journal/journal-entry.
 import { chatText } from './chat-text.ts';
 
 const entriesPerRequestMax = 100;
-/** With the pauses below, a receiver may be away for about six minutes. */
+/** A receiver that fails on one request delays all later events. With the pauses below, that lasts about six minutes. */
 const attemptsMax = 14;
+/** These say nothing about the request, so it is repeated until the receiver is back. */
+const awayStatuses: ReadonlySet<number> = new Set([408, 429, 502, 503, 504]);
 const retry = { minMs: 1_000, maxMs: 60_000 } as const;
 
 /** Resolves with the HTTP status; rejects if there is no answer in time, or it asks for a pause. */
@@ -97,15 +99,11 @@ export class Webhook {
       if (status < 200 || status >= 300) throw new HttpError(`HTTP status ${status}`, { status });
       return undefined;
     } catch (error) {
-      if (++this.#attempts < attemptsMax && (status === undefined || isTemporary(status))) throw error;
+      if (status === undefined || awayStatuses.has(status)) throw error;
+      if (status >= 500 && ++this.#attempts < attemptsMax) throw error;
       const fields = { host: this.#place, error: messageOf(error), events: entries.length };
       log.error('a webhook did not accept events; they are dropped', fields);
       return error;
     }
   }
-}
-
-/** Repeating the request may help: a timeout, a limit, a failure of the server. */
-function isTemporary(status: number): boolean {
-  return status === 408 || status === 429 || status >= 500;
 }

@@ -68,7 +68,22 @@ test('a webhook gets the chosen events, signed, again after failures, and merged
   t.is(clock.pendingTimers, 0);
 });
 
-test('a receiver that refuses or stays away loses the events, with one line in the log', async (t) => {
+test('a receiver that is away for a day gets the events when it is back', async (t) => {
+  for (const away of [0, 408, 429, 502, 503, 504]) {
+    let status = away;
+    const { clock, got, done, webhook } = receiver(() => status);
+    webhook.add([failure('web-1', 5)], 10);
+    await clock.runFor(86_400_000);
+    t.deepEqual(done, [], `status ${away}`);
+    status = 200;
+    await clock.runFor(120_000);
+    t.deepEqual(done, [10]);
+    t.like(JSON.parse(got.at(-1)!.body).entries, [{ name: 'web-1' }]);
+    webhook.close();
+  }
+});
+
+test('a receiver that refuses a request loses its events, with one line in the log', async (t) => {
   for (const status of [404, 500]) {
     const { clock, log, got, done, webhook } = receiver(() => status);
     webhook.add([failure('web-1', 5)], 10);
@@ -95,7 +110,7 @@ test('a webhook that drops its events fails until it has delivered one', async (
     t.false(log.lines.some(({ level }) => level === 'info'));
     status = 200;
     webhook.add([failure('a', 3)], 3);
-    await clock.runFor(1);
+    await clock.runFor(120_000);
     t.deepEqual(tasks.problems(), []);
   }
 });
