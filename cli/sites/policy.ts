@@ -28,7 +28,8 @@ export const servicePolicy = defineVerb({
   summary: 'sets which instances the clients of a service get: by zone, datacenter and warnings',
   details:
     'set and unset change only the settings that they name. remove removes the whole policy.\n' +
-    "The name '*' stands for all services without a policy of their own.",
+    "The name '*' stands for all services without a policy of their own. A new policy begins as a copy of it,\n" +
+    'unless set gets no flags.',
   options: policyFlags,
   words: ['set', 'unset', 'show', 'remove'],
   async run({ args: [action, ...args], given, values, session }) {
@@ -56,7 +57,9 @@ async function set(session: Session, name: string, flags: GivenFlags): Promise<v
     const why = (await readFailoverCheck(session))(given);
     if (why !== undefined) throw new ExitError(exitCodes.error, `--failover: ${why}`);
   }
-  await change(session, name, (before) => withSettings(before ?? policyDefaults, flags));
+  // Without flags, the command exempts the service from the policy of all.
+  const inherited = flags.size === 0 ? undefined : (await readServiceRouting(session)).table.policies.get(everyService);
+  await change(session, name, (before) => withSettings(before ?? inherited ?? policyDefaults, flags));
 }
 
 async function unset(session: Session, name: string, flags: GivenFlags): Promise<void> {

@@ -51,6 +51,19 @@ test('each change of a policy touches only what it names', async (t) => {
   }
 });
 
+test("the first policy of a service keeps the settings that it had from '*'", async (t) => {
+  const endpoint = await rollcallEndpoint(t);
+  const run = (line: string) => runToEnd([`--endpoints=${endpoint}`, 'service', 'policy', ...line.split(' ')]);
+  const shown = async (name: string) => JSON.parse((await run(`show ${name} -w json`)).stdout);
+  await run('set * --prefer-zone --min-instances 2');
+
+  await run('set web --warning use');
+  await run('set db');
+
+  t.deepEqual(await shown('web'), [{ ...defaults, preferZone: true, minInstances: 2, warning: 'use' }]);
+  t.deepEqual(await shown('db'), [{ ...defaults, service: 'db' }]);
+});
+
 test('a datacenter that gets other URLs keeps --lan-addresses', async (t) => {
   const [endpoint, other] = [await rollcallEndpoint(t), await rollcallEndpoint(t)];
   const run = (line: string) => runToEnd([`--endpoints=${endpoint}`, ...line.split(' ')]);
