@@ -10,6 +10,7 @@ import { hostRecords } from '../../registry/records/access/join-records.ts';
 import { withFormatGuard } from '../../registry/records/format-guard.ts';
 import { type Intention, intentionRecords } from '../../registry/records/intentions/intention.ts';
 import { weakeningText } from '../../registry/records/intentions/intention-change.ts';
+import { kvRecords } from '../../registry/records/kv/kv-records.ts';
 import { routingPrefix } from '../../registry/records/routing/routing-keys.ts';
 import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
@@ -63,6 +64,7 @@ export async function restoreOnline(session: Session, request: OnlineRestore): P
   await using file = await openFileAccess(request.file);
   const comparison = await compare(session, file, prefix);
   const { backup, plan } = comparison;
+  if (prefix !== '' && backup.keys.size + plan.deletions.length === 0) throw noSuchPrefix(request.prefix);
   const acls: ModePlan = backup.hasAcls ? await planMode(session, plan, backup.aclMode, prefix) : { hasWrites: false };
   if (acls.warning !== undefined) session.out.complain(acls.warning);
   print(session, planLines(plan, request.dryRun));
@@ -73,6 +75,13 @@ export async function restoreOnline(session: Session, request: OnlineRestore): P
   const writeKeys = (): Promise<void> => write(session, comparison);
   await (acls.hasWrites ? withMode(session, acls, writeKeys) : writeKeys());
   return 0;
+}
+
+function noSuchPrefix(prefix: string): ExitError {
+  const advice = prefix.startsWith('/')
+    ? ''
+    : `; for the keys of "rollcall kv", give ${goQuote(kvRecords.prefix + prefix)}`;
+  return new ExitError(exitCodes.error, `--prefix: nothing below ${goQuote(prefix)} can be restored${advice}`);
 }
 
 async function compare(session: Session, file: RandomAccess, prefix: string): Promise<Comparison> {

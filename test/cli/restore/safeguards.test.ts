@@ -28,7 +28,10 @@ test('a dry run lists every change and makes none; a real run lists the first de
     (await cluster.restore('--yes')).stdout,
     /^(delete "new\/\d+"\n){20}and 5 more to delete; --dry-run lists all\n/,
   );
-  t.regex((await cluster.restore('--prefix=typo/')).stderr, /^Warning: .* has no keys to restore with this prefix/);
+  t.regex((await cluster.restore('--prefix=new/')).stderr, /^Warning: .* has no keys to restore with this prefix/);
+  const mistaken = await cluster.restore('--prefix=config/');
+  t.is(mistaken.exitCode, 1);
+  t.regex(mistaken.stderr, /nothing below "config\/" can be restored; .* give "\/rollcall-kv\/data\/config\/"/);
 });
 
 test('at a terminal, only a yes or --yes deletes keys', async (t) => {
