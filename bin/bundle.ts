@@ -43,8 +43,6 @@ const programOptions = {
   // V8 keeps the text of every module, and comments and indentation are a quarter of it.
   minifyWhitespace: true,
   lineLimit: 120,
-  // Two of koa's libraries bring a version of this table each.
-  alias: { 'mime-db': 'mime-db' },
   absWorkingDir: root,
   sourcemap: true,
   sourcesContent: false,

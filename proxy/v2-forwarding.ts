@@ -97,7 +97,7 @@ class V2Forwarding {
     let path: string;
     let body: Buffer;
     try {
-      path = extendProxyPath(context.get(proxyPathName), name);
+      path = extendProxyPath(String(context.get(proxyPathName)), name);
       body = await readBoundedBody(context.req, clock, { what: 'body', bytesMax: bodyBytesMax, withinMs: bodyMs });
     } catch (error) {
       refuse(context, 400, messageOf(error));

@@ -117,13 +117,13 @@ export class Sessions {
       context.body = await this.#signIn(context);
     });
     router.delete('/ui/session', 'public', async (context) => {
-      const session = await this.#lookUp(context.get(sessionHeader), new GatewayCall(context.req).peer);
+      const session = await this.#lookUp(String(context.get(sessionHeader)), new GatewayCall(context.req).peer);
       if (session !== undefined) await this.#signIns.end(session);
       context.body = {};
     });
     router.post('/ui/session/code', 'public', async (context) => {
       context.set('Cache-Control', 'no-store');
-      const secret = context.get(sessionHeader);
+      const secret = String(context.get(sessionHeader));
       if (secret === '') throw new ApiError(Status.INVALID_ARGUMENT, 'only a session of the dashboard gets a code');
       if (secret.startsWith(withoutSpace)) throw apiError('noSpace');
       context.body = await this.#codeFor(await this.#sessionOf(context.req, true));

@@ -4,7 +4,6 @@
 
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http';
 import type { Duplex } from 'node:stream';
-import type Koa from 'koa';
 import type { WebSocketServer } from 'ws';
 import type { Logger } from '../../log.ts';
 import type { Clock } from '../../runtime/clock.ts';
@@ -18,7 +17,7 @@ import { type MethodStats, unpublishedStats } from '../../wire/grpc/method-stats
 import type { BrowserPolicy } from '../routes/browser-policy.ts';
 import { answer, type ErrorAnswer, errorAnswer, errorJson } from '../routes/error-answer.ts';
 import { type Guards, Routes } from '../routes/routes.ts';
-import { createKoa } from './create-koa.ts';
+import { type Application, createKoa } from './create-koa.ts';
 import type { GatewayStream } from './gateway-stream.ts';
 import { serveHttpStream } from './http-stream.ts';
 import { BodyReader } from './request-body.ts';
@@ -163,7 +162,7 @@ class ServiceGateway implements Gateway {
     this.#bodies.close();
   }
 
-  #createKoa(routers: readonly Routes[]): Koa {
+  #createKoa(routers: readonly Routes[]): Application {
     const app = createKoa(this.#log);
     app.use(async (context, next) => {
       if (context.method === 'OPTIONS') {
