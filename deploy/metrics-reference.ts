@@ -1,4 +1,4 @@
-// Lists the metrics of a core node and of a host, for the tables of docs/reference/metrics.md. It starts both
+// Lists the metrics of a core node and of a host, for the tables of docs/reference/metric-names.md. It starts both
 // on loopback and records what they register. A scrape would not do: it shows no labels of a metric
 // that has no series yet.
 

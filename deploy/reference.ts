@@ -1,4 +1,4 @@
-// Generates the reference tables of docs/: the settings of each role from its option table, the
+// Generates the reference tables of docs/: the commands, the settings of each role from its option table, the
 // keys of a service definition from those that the agent reads, and the metrics. `npm run generate`
 // writes them together with the files of deploy/; tests compare. The text around the tables is
 // written by hand.
@@ -21,6 +21,7 @@ import { clientOptions } from '../common/config/client-options.ts';
 import { markdownTable } from '../common/config/option-text.ts';
 import type { RecordKind } from '../registry/records/declaration.ts';
 import { recordKinds } from '../registry/records/record-kinds.ts';
+import { commandLists } from './commands-reference.ts';
 import { metricTables } from './metrics-reference.ts';
 import { settingTables } from './settings-reference.ts';
 
@@ -33,43 +34,59 @@ export interface GeneratedFile {
 const root = join(import.meta.dirname, '..');
 
 export async function referencePages(): Promise<GeneratedFile[]> {
-  const keys = new Map([
-    ['service keys', keyTable(serviceKeys)],
-    ['port keys', keyTable(portKeys)],
-    ['check targets', keyTable(checkTargetKeys)],
-    ['check keys', keyTable({ ...checkKeys, ...serviceCheckKeys })],
-    ['probe keys', keyTable(probeKeys)],
-    ['http keys', keyTable(httpKeys)],
-    ['tls keys', keyTable(tlsKeys)],
-  ]);
   const own = Object.fromEntries(Object.entries(runOptions).filter(([flag]) => !Object.hasOwn(clientOptions, flag)));
-  const run = new Map([['run flags', markdownTable({ command: 'rollcall run', table: own, prefixes: [] })]]);
-  return [
-    pageWith('docs/reference/settings.md', await settingTables()),
-    pageWith('docs/reference/registration.md', keys),
-    pageWith('docs/reference/run.md', run),
-    pageWith('docs/reference/registry-keys.md', kindTables()),
-  ];
+  return pagesWith(
+    [
+      ...[
+        'commands',
+        'settings',
+        'server-settings',
+        'host-settings',
+        'registration',
+        'checks',
+        'run',
+        'stored-keys',
+      ].map((name) => `docs/reference/${name}.md`),
+      'registry/records/DESIGN.md',
+    ],
+    new Map([
+      ['service keys', keyTable(serviceKeys)],
+      ['port keys', keyTable(portKeys)],
+      ['check targets', keyTable(checkTargetKeys)],
+      ['check keys', keyTable({ ...checkKeys, ...serviceCheckKeys })],
+      ['probe keys', keyTable(probeKeys)],
+      ['http keys', keyTable(httpKeys)],
+      ['tls keys', keyTable(tlsKeys)],
+      ['run flags', markdownTable({ command: 'rollcall run', table: own, prefixes: [] })],
+      ...(await commandLists()),
+      ...(await settingTables()),
+      ...kindTables(),
+    ]),
+  );
 }
 
 /** Apart from the other pages, because it starts a core node and a host. */
 export async function metricsPage(): Promise<GeneratedFile> {
-  return pageWith('docs/reference/metrics.md', await metricTables());
+  return pagesWith(['docs/reference/metric-names.md'], await metricTables())[0]!;
 }
 
 /**
- * The page as it is, with the text between `<!-- generated: NAME -->` and `<!-- end -->` replaced.
+ * The pages as they are, with the text between `<!-- generated: NAME -->` and `<!-- end -->` replaced.
+ * Throws unless each table has exactly one place.
  */
-function pageWith(path: string, tables: ReadonlyMap<string, string>): GeneratedFile {
-  let text = readFileSync(join(root, path), 'utf8');
-  for (const [name, table] of tables) {
-    const begin = `<!-- generated: ${name} -->\n`;
-    const start = text.indexOf(begin) + begin.length;
-    const end = text.indexOf('<!-- end -->', start);
-    if (start < begin.length || end === -1) throw new Error(`${path} has no place for the table "${name}"`);
-    text = `${text.slice(0, start)}\n${table}\n${text.slice(end)}`;
-  }
-  return { path, text };
+function pagesWith(paths: readonly string[], tables: ReadonlyMap<string, string>): GeneratedFile[] {
+  const unplaced = new Set(tables.keys());
+  const pages = paths.map((path) => {
+    const [first, ...parts] = readFileSync(join(root, path), 'utf8').split('<!-- generated: ');
+    const filled = parts.map((part) => {
+      const [name, end] = [part.slice(0, part.indexOf(' -->')), part.indexOf('<!-- end -->')];
+      if (!unplaced.delete(name) || end === -1) throw new Error(`${path} has a wrong place for a table "${name}"`);
+      return `<!-- generated: ${name} -->\n\n${tables.get(name)}\n${part.slice(end)}`;
+    });
+    return { path, text: [first, ...filled].join('') };
+  });
+  if (unplaced.size > 0) throw new Error(`no page has a place for these tables: ${[...unplaced].join(', ')}`);
+  return pages;
 }
 
 /** Keys that hold an operator's data get a row each. Of Rollcall's own state, an operator needs only the writers. */
@@ -94,7 +111,8 @@ function kindTable(kinds: readonly RecordKind[]): string {
 function groupTable(title: string, kinds: readonly RecordKind[], groupOf: (kind: RecordKind) => string): string {
   const rows = [...Map.groupBy(kinds, groupOf)].map(([group, own]) => {
     const keys = own.map(({ prefix, rest }) => `\`${prefix}${rest}\``);
-    return `| ${group} | ${keys.sort().join(', ')} |\n`;
+    // The links of a declaration begin in the reference, and this table is not there.
+    return `| ${group.replaceAll('](', '](../../docs/reference/')} | ${keys.sort().join(', ')} |\n`;
   });
   return `| ${title} | keys |\n|---|---|\n${rows.sort().join('')}`;
 }

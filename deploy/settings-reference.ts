@@ -1,4 +1,4 @@
-// Makes the tables of docs/reference/settings.md, in which each setting has one row. Options of several roles are one
+// Makes the tables of docs/reference/settings.md and of the pages of server and host, in which each setting has one row. Options of several roles are one
 // setting if they have the same flag and the same help. The roles that have a setting decide its table.
 
 import { loadRole, roleNames, roles, roleTable, type ServingName, syncNames } from '../bin/roles.ts';

@@ -1,6 +1,6 @@
 // The house rules that a machine can check: the direction of imports, where clocks, randomness,
 // timers and sockets may be used (everything above the composition roots takes them as arguments),
-// and the style of comments and classes (docs/style.md).
+// and the style of comments and classes (STYLE.md).
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';

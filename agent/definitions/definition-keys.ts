@@ -75,7 +75,7 @@ export const serviceKeys = {
   zone: {
     example: 'eu-west-1a',
     default: 'that of the agent',
-    help: '[zone](datacenters.md) of the instance',
+    help: '[zone](policies.md#zones) of the instance',
   },
   region: {
     example: 'eu-west-1',

@@ -155,7 +155,7 @@ export function memberFindings(asked: readonly AskedMember[], nowMs: number): Fi
   for (const alarm of alarms) {
     const advice = alarm.startsWith('CORRUPT')
       ? 'replace that member: see docs/runbooks/replace-core-node.md'
-      : 'free space: see "A full store" in docs/reference/operations.md';
+      : 'free space: see docs/runbooks/full-store.md';
     findings.push(problem('alarms', alarm, advice));
   }
   return findings;

@@ -12,7 +12,7 @@ import type { ProcessProblems } from './task-findings.ts';
 import type { MemberReport } from './upkeep-findings.ts';
 
 const ruleAdvice = 'this is the rule --max-connections of that service: see "rollcall service rules show"';
-const clientAdvice = 'stop or correct that client, which is refused first: see "Limits" in docs/reference/sizing.md';
+const clientAdvice = 'stop or correct that client, which is refused first: see "Limits" in docs/reference/capacity.md';
 
 export function limitFindings(processes: readonly ProcessProblems[]): Finding[] {
   return shortened(

@@ -110,7 +110,7 @@ function adviceFor(text: string, node: string): string {
   if (text.startsWith('its join token')) return 'restart that host with a token whose --services has these names';
   if (/^(?:no guard runs|its guard does not answer)/.test(text)) return `run ${guardAdvice} on that host`;
   if (/\b(?:guard|intentions)\b/.test(text))
-    return 'run "sudo rollcall guard status" on that host, and see docs/reference/intentions.md';
+    return 'run "sudo rollcall guard status" on that host, and see docs/reference/guard.md';
   return /clock/.test(text) ? 'synchronize it with NTP' : 'correct the file on that host';
 }
 
@@ -119,7 +119,7 @@ export function fullStoreKeeperFinding(): Finding {
   return warning(
     'keeper',
     'nobody keeps the registry, because the store is full',
-    'free space: see "A full store" in docs/reference/operations.md; hosts elect a keeper once the alarm has ended',
+    'free space: see docs/runbooks/full-store.md; hosts elect a keeper once the alarm has ended',
   );
 }
 

@@ -49,7 +49,7 @@ export async function licenceTexts(root: string, parts: readonly OtherPart[] = [
   for (const { id, licence = '' } of [...libraries, ...parts]) {
     const needed = reviewed[id];
     if (needed === undefined)
-      throw new Error(`${id} is not in deploy/package/notices/reviewed.json: see CONTRIBUTING.md`);
+      throw new Error(`${id} is not in deploy/package/notices/reviewed.json: see DEPENDENCIES.md`);
     if (licence === '' && needed.length === 0) throw new Error(`${id} has no licence`);
     const references = needed.length === 0 ? '' : `See also these notices below: ${needed.join(', ')}.\n\n`;
     texts.push(`${id}\n\n${references}${licence}`.trimEnd());

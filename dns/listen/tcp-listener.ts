@@ -1,6 +1,6 @@
 // DNS over TCP (RFC 7766): messages split at any point, pipelining, an idle timeout, and a limit of
 // connections that closes the one that has been idle longest, first among those of addresses that
-// have many. CONTRIBUTING.md says why this is not the server of dns2.
+// have many. DEPENDENCIES.md says why this is not the server of dns2.
 
 import { Server, type Socket } from 'node:net';
 import { peerNetwork } from '../../common/host/peer-network.ts';

@@ -204,7 +204,7 @@ withOpenssl('one agent serves HTTP and HTTPS, and a write to a missing feature i
 
   t.is((await fetch(`http://127.0.0.1:${http}/v1/acl/login`, { method: 'POST' })).status, 500, 'ACLs may be on');
 
-  const manual = readFileSync(new URL('../../docs/reference/consul.md', import.meta.url), 'utf8');
+  const manual = readFileSync(new URL('../../docs/reference/consul-differences.md', import.meta.url), 'utf8');
   for (const path of missingRoutes.keys()) {
     const { status } = await fetch(`http://127.0.0.1:${http}/v1/${path}`, { method: 'PUT' });
     t.is(status, path.startsWith('acl/') ? 401 : 400, path);

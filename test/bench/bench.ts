@@ -216,7 +216,7 @@ async function main(): Promise<void> {
   }
   const lacking = plan.publish ? missingToPublish(plan) : missingOf('h2load');
   if (lacking !== undefined) {
-    console.error(`${lacking} (docs/reference/performance.md says where to get each tool)`);
+    console.error(`${lacking} (test/bench/README.md says where to get each tool)`);
     process.exitCode = 1;
     return;
   }

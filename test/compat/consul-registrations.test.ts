@@ -1,4 +1,4 @@
-// What Consul accepts in a registration, Rollcall accepts and returns in the same way, unless docs/reference/consul.md
+// What Consul accepts in a registration, Rollcall accepts and returns in the same way, unless docs/reference/consul-differences.md
 // says why not. consul-registrations.json has the results of Consul 1.14.5; with RECORD=1 and that Consul
 // first on PATH, the second test writes it again.
 
@@ -91,7 +91,7 @@ test('generated registrations are accepted and returned as by Consul 1.14.5, or 
   const flags = [`--endpoints=http://127.0.0.1:${client}`, `--http-addr=${http}`, '--advertise=127.0.0.1', '--node=a'];
   await startRollcall(t, ['agent', ...flags]);
   const recorded: Record<string, string> = JSON.parse(readFileSync(recording, 'utf8'));
-  const manual = readFileSync(join(root, 'docs/reference/consul.md'), 'utf8');
+  const manual = readFileSync(join(root, 'docs/reference/consul-differences.md'), 'utf8');
   const all = await generated(t);
   t.deepEqual(
     all.map(({ title }) => title),

@@ -14,7 +14,7 @@ test('every version that a package contains has been searched for the code of ot
     `node@${parts.nodeVersion}`,
     `libstdcxx@${parts.libstdcxxVersion}`,
   ]);
-  t.deepEqual(Object.keys(await reviewedParts(root)).sort(), [...contained].sort(), 'see CONTRIBUTING.md');
+  t.deepEqual(Object.keys(await reviewedParts(root)).sort(), [...contained].sort(), 'see DEPENDENCIES.md');
 });
 
 test('the program is bundled from reviewed libraries only', async (t) => {

@@ -1,5 +1,5 @@
 // `node test/dns/dns2-trial.ts`: the measurements and experiments behind the section on dns2 in
-// CONTRIBUTING.md. Run it again when dns2 has a new version. It uses only sockets on loopback that
+// DEPENDENCIES.md. Run it again when dns2 has a new version. It uses only sockets on loopback that
 // it has opened itself, and takes about half a minute.
 
 import { createSocket } from 'node:dgram';

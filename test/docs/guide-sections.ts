@@ -11,17 +11,19 @@ export const notRun = new Map([
   ['apt purge rollcall', 'it needs the package; test/machines runs it'],
 ]);
 
-/** These pages of the reference have commands too. That on etcd has them only from this heading on. */
-const references = ['security', 'backup', 'outages', 'etcd'].map((page) => `reference/${page}`);
-const etcdGuide = "## A cluster with etcd's flags";
-const guides = ['guides/cluster', 'guides/backup', 'guides/images', 'guides/uninstall'].concat(
-  ['restore-keys', 'restore-cluster', 'replace-core-node', 'lost-majority', 'leaked-join-token'].map(
-    (page) => `runbooks/${page}`,
-  ),
+/** These pages of the reference have commands too. */
+const references = ['security', 'joining', 'certificates', 'local-ports', 'backup', 'outages', 'etcd-cluster'].map(
+  (page) => `reference/${page}`,
 );
+const guides = [
+  ...['cluster', 'backup', 'images', 'uninstall'].map((page) => `guides/${page}`),
+  ...['restore-keys', 'restore-cluster', 'replace-core-node', 'lost-majority', 'leaked-join-token']
+    .concat('cloned-machine', 'restore-by-hand', 'replace-member-by-hand')
+    .map((page) => `runbooks/${page}`),
+];
 
 function blocksOf(page: string): Map<string, Block[]> {
-  return blocksByHeading(read(`docs/${page}.md`).replace(new RegExp(`^.*(?=${etcdGuide})`, 's'), ''));
+  return blocksByHeading(read(`docs/${page}.md`));
 }
 
 /** A guide by its page, and a section of the reference by `PAGE: HEADING`. */

@@ -156,12 +156,12 @@ guideTest(
 guideTest(
   'machines join with tokens, get rights and users, and are replaced or removed',
   {
-    tokens: 'reference/security: Join tokens',
-    ephemeral: 'reference/security: Autoscaling and machine images',
-    rights: 'reference/security: What a host may do',
-    remove: 'reference/security: Remove a host',
+    tokens: 'reference/joining: Join tokens',
+    ephemeral: 'reference/joining: Autoscaling and machine images',
+    rights: 'reference/joining: What a host may do',
+    remove: 'reference/joining: Remove a host',
     client: 'reference/security: Commands, programs and monitoring',
-    rotate: 'reference/security: Certificates and the CA',
+    rotate: 'reference/certificates: Certificates and the CA',
     users: 'reference/security: Users and roles',
     replace: 'runbooks/replace-core-node',
   },
@@ -230,10 +230,10 @@ guideTest(
 guideTest(
   'an open cluster is restored, replaces and moves a member, and recovers from the loss of its majority',
   {
-    start: "reference/etcd: A cluster with etcd's flags",
+    start: "reference/etcd-cluster: A cluster with etcd's flags",
     status: 'reference/outages: Outages',
-    lost: 'reference/etcd: Restore by hand',
-    replace: 'reference/etcd: Replace a member by hand',
+    lost: 'runbooks/restore-by-hand',
+    replace: 'runbooks/replace-member-by-hand',
     move: 'reference/outages: Move a member',
     majority: 'runbooks/lost-majority',
   },
@@ -337,8 +337,8 @@ guideTest('a secure cluster moves a member, and recovers from the loss of its ma
 
 guideTest(
   'machines of an image join and leave, and a clone becomes a host of its own',
-  { images: 'guides/images' },
-  async (t, { images: [create, boot, check, repair] }) => {
+  { images: 'guides/images', cloned: 'runbooks/cloned-machine' },
+  async (t, { images: [create, boot, check], cloned: [repair] }) => {
     const machine = await guideNetwork(t);
     const [core, first, second] = [machine('core-1', 1), machine('web-a', 4), machine('web-b', 5)];
     const clone = machine('web-c', 6);
@@ -414,7 +414,7 @@ guideTest(
 
 guideTest(
   'prepared secrets found a cluster and let a host join',
-  { prepare: 'reference/security: Create tokens before the cluster runs' },
+  { prepare: 'reference/joining: Create tokens before the cluster runs' },
   async (t, { prepare }) => {
     const core = (await guideNetwork(t))('core-1', 1);
 
@@ -428,7 +428,7 @@ guideTest(
 
 guideTest(
   'a core node serves on a Unix socket',
-  { socket: 'reference/security: Unix sockets' },
+  { socket: 'reference/local-ports: Unix sockets' },
   async (t, { socket }) => {
     await follow((await guideNetwork(t))('core-1', 1), socket[0]);
   },

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 
 export const root = join(import.meta.dirname, '..', '..');
 const folders =
-  'access agent bin cli common dashboard deploy dns docs host network proxy registry server sync test'.split(' ');
+  'access agent bin cli common dashboard deploy dns docs host network proxy registry sdk server sync test'.split(' ');
 
 /** Paths from the root. */
 export const projectFiles: readonly string[] = [

@@ -27,7 +27,7 @@ import { projectFiles } from './project-files.ts';
 const root = join(import.meta.dirname, '..', '..');
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 
-test('the tables of settings and definition keys are what the code says (npm run generate)', async (t) => {
+test('the lists of commands, settings and keys are what the code says (npm run generate)', async (t) => {
   for (const { path, text } of await referencePages()) t.is(read(path), text, path);
 });
 
@@ -39,7 +39,8 @@ interface SettingRow {
 }
 
 function settingRows(): SettingRow[] {
-  const tables = read('docs/reference/settings.md').matchAll(/<!-- generated: (.*?) -->(.*?)<!-- end -->/gs);
+  const pages = ['settings', 'server-settings', 'host-settings'].map((name) => read(`docs/reference/${name}.md`));
+  const tables = pages.join('').matchAll(/<!-- generated: (.*?) -->(.*?)<!-- end -->/gs);
   return [...tables].flatMap(([, name, table]) =>
     [...table!.matchAll(/^\| (`--.*) \|$/gm)].map(([, row]) => {
       const cells = row!.split(' | ');
@@ -152,7 +153,7 @@ test("the page lists the agent's routes, all of them and no others", (t) => {
 });
 
 test('every metric that the source, a page or an alert names is in the tables', (t) => {
-  const page = read('docs/reference/metrics.md');
+  const page = read('docs/reference/metric-names.md');
   const named = projectFiles
     // The variables of the Ansible role have the same prefix.
     .filter((path) => !path.startsWith('test/') && !path.includes('ansible'))

@@ -9,7 +9,7 @@ import { testUnless, withTools } from '../harness/tools.ts';
 import { isShownAs, runSteps, stepsOf } from './console-session.ts';
 import { read } from './project-files.ts';
 
-const documentedPorts = [2379, 2380, 8500, 8600, 23790, 8080, 8081, 8082, 8083];
+const documentedPorts = [2379, 2380, 8500, 8600, 23790, 8081, 8082, 8083];
 
 async function withFreePorts(path: string): Promise<{ page: string; port: (documented: number) => number }> {
   const free = await freePorts(documentedPorts.length);
@@ -32,15 +32,14 @@ withTools(
 )("the README's tour prints what it shows", async (t) => {
   t.timeout(180_000);
   const { page, port } = await withFreePorts('README.md');
-  const flags = /`npm start -- (--services-port \d+)`/.exec(page)![1]!.split(' ');
   const ports = Object.entries({ client: 2379, peer: 2380, http: 8500, dns: 8600, proxy: 23790 });
   const others = ports.map(([name, documented]) => `--${name}-port=${port(documented)}`);
-  await startRollcall(t, ['dev', `--data-dir=${memoryDirectory(t)}`, ...others, ...flags], { readyLines: 4 });
+  await startRollcall(t, ['dev', `--data-dir=${memoryDirectory(t)}`, ...others], { readyLines: 4 });
   const steps = stepsOf(page.replaceAll('$ bin/rollcall', '$ rollcall'));
 
   await runSteps(t, steps, { env: { ROLLCALL_ENDPOINTS: `127.0.0.1:${port(2379)}` } });
 
-  t.regex(steps.map(({ output }) => output).join('\n'), /^hello$.*canary=10.*BROKEN/ms);
+  t.regex(steps.map(({ output }) => output).join('\n'), /hello.*canary=10.*BROKEN/ms);
 });
 
 testUnless(missingIsolation('curl', 'script'))('getting started prints what it shows', async (t) => {

@@ -96,7 +96,7 @@ test('discovery goes on in a full store, doctor names the cause, and deleting ke
   const metrics = await Promise.all([endpoint, a.url].map(async (url) => (await fetch(`${url}/metrics`)).text()));
   const limits = samplesOf(metrics.join(''), limitMetric);
   t.true(limits.find(({ labels }) => labels.limit === 'stored bytes').value > 0.9);
-  const manual = readFileSync(`${import.meta.dirname}/../../docs/reference/sizing.md`, 'utf8');
+  const manual = readFileSync(`${import.meta.dirname}/../../docs/reference/capacity.md`, 'utf8');
   t.deepEqual(
     limits.filter(({ labels }) => !manual.includes(`\`${labels.limit}\``)),
     [],

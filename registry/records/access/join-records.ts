@@ -125,7 +125,7 @@ export const hostRecords = declareRecord({
   writers: ['core'],
   lifetime: {
     ...untilDeleted,
-    text: 'when you run `rollcall node forget`, or when the cluster removes an [ephemeral host](security.md#autoscaling-and-machine-images)',
+    text: 'when you run `rollcall node forget`, or when the cluster removes an [ephemeral host](joining.md#autoscaling-and-machine-images)',
   },
   restore: 'named',
   schema: field.extensible({

@@ -13,7 +13,7 @@ import { aged, dayMs, orWithHost } from '../lifetimes.ts';
 export const tagOverrideRecords = declareRecord({
   key: 'registry/tags/NODE/NAME/ID',
   description:
-    'the `tags` for an instance of the service `NAME` that a client has [set through the catalog](agent-api.md#the-catalog-and-nodes-with-an-agent), until the agent has them',
+    'the `tags` for an instance of the service `NAME` that a client has [set through the catalog](catalog.md#the-catalog-and-nodes-with-an-agent), until the agent has them',
   writers: ['agent'],
   lifetime: orWithHost(aged(90 * dayMs, 'the tags were set, if the agent has not taken them by then')),
   schema: v.object({

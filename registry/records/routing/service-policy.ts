@@ -38,7 +38,7 @@ function impliedNodeWarning(warning: WarningRule | undefined): WarningRule {
 /** The failover policy of a service. Missing fields have their defaults. */
 export const policyRecords = declareRecord({
   key: 'routing/policies/SERVICE',
-  description: 'the [policy](datacenters.md) of a service, which says when clients use another zone or datacenter',
+  description: 'the [policy](policies.md) of a service, which says when clients use another zone or datacenter',
   writers: ['operator'],
   lifetime: untilDeleted,
   restore: 'always',

@@ -67,7 +67,7 @@ export async function behindHaproxy(t: Scope, dnsPort: number): Promise<TestClie
 frontend www
     bind 127.0.0.1:${port}
     default_backend web
-${blockOf('reference/dns-forwarding', 'backend web').replace(':8600', `:${dnsPort}`)}`;
+${blockOf('reference/other-resolvers', 'backend web').replace(':8600', `:${dnsPort}`)}`;
   spawnProgram(t, ['haproxy', '-db', '-f', saved(temporaryDirectory(t), 'haproxy.cfg', config)]);
   return clientAt(t, port);
 }
