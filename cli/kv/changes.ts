@@ -8,6 +8,7 @@ import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, integerFlag, textFlag, type Verb } from '../verb.ts';
 import { type Exported, type Import, importLimits, parseExport } from './export-file.ts';
+import { refuseIfForwarded } from './forwarded-keys.ts';
 import { changeKeys, isReachable, operation, readEntries, valueBytesMax } from './key-store.ts';
 import { base64In, dataOf, expectedIndex, flagsIn, keyOf } from './kv-arguments.ts';
 import { printKv } from './kv-output.ts';
@@ -45,6 +46,7 @@ export const kvPut: Verb = defineVerb({
     if (value === undefined) throw failure('the value is not base64');
     if (value.length > valueBytesMax) throw failure(`a value has at most ${formatSize(valueBytesMax)}`);
     const put = operation(index === undefined ? 'set' : 'cas', key, { value, flags, index: index ?? 0n });
+    await refuseIfForwarded(session);
     if (!(await changeKeys(session, [put])))
       throw failure(`did not write to ${name}: ${index ? `its ModifyIndex is not ${index}` : 'the key exists'}`);
     return succeeded(session, 'Data written to', key);
@@ -66,6 +68,7 @@ export const kvDelete: Verb = defineVerb({
     if (key === '' && !values.all) throw usageError('kv delete needs a key or a prefix; --all deletes every key');
     if (values.cas && (isTree || !index)) throw usageError('--cas is for one key, and needs a --modify-index above 0');
     const verb = isTree ? 'delete-tree' : values.cas ? 'delete-cas' : 'delete';
+    await refuseIfForwarded(session);
     if (!(await changeKeys(session, [operation(verb, key, { index: index ?? 0n })])))
       throw failure(`did not delete ${keyText(key)}: its ModifyIndex is not ${index}`);
     return succeeded(session, isTree ? 'Deleted keys with prefix' : 'Deleted key', key);

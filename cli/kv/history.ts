@@ -15,6 +15,7 @@ import { usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, integerFlag, noOptions, type Verb } from '../verb.ts';
+import { refuseIfForwarded } from './forwarded-keys.ts';
 import { keyAccessOf, withRole } from './key-store.ts';
 import { keyOf } from './kv-arguments.ts';
 
@@ -80,6 +81,7 @@ export const kvRollback: Verb = defineVerb({
   options: { to: integerFlag('the revision of the value, as "kv history" lists it (default: the last other value)') },
   async run({ args, given, session, values: { to } }) {
     const key = oneKey(args, 'kv rollback');
+    await refuseIfForwarded(session);
     const { current, earlier } = await historyOf(session, key);
     // A lock that changes hands makes a revision with the same value.
     const candidates = given.has('to')

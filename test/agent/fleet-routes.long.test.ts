@@ -154,7 +154,7 @@ test('leave removes a host before it answers, and force-leave one that is gone, 
   t.deepEqual([await membersOf(a), (await ask(a, 'GET health/service/db')).json], [['a 1'], []]);
 });
 
-withTools('consul')('a host makes no session while another keeps its locks in Consul', async (t) => {
+withTools('consul')('no session is made and no key is changed while a host keeps them in Consul', async (t) => {
   const site = await startBridgedSite(t);
   await site.bridge();
   const [moved, other] = await Promise.all([site.host('a', `--consul-forward=${site.consul.url}`), site.host('b')]);
@@ -168,8 +168,14 @@ withTools('consul')('a host makes no session while another keeps its locks in Co
 
   t.regex(refusal, /a keeps its locks in Consul/);
 
+  t.like(await site.rollcall('kv', 'import', '[{"key":"port","value":"MQ=="}]'), { stdout: 'Imported: port\n' });
+  for (const verb of ['put', 'delete', 'rollback'])
+    t.regex((await site.rollcall('kv', verb, 'port')).stderr, /nothing was changed: a reads its keys from Consul/);
+  t.is((await site.rollcall('kv', 'get', 'port')).stdout, '1\n');
+
   await moved.running.end('SIGINT');
   await comesTo(create, 'made');
+  t.regex((await site.rollcall('kv', 'delete', 'port')).stdout, /^Success/);
 });
 
 withTools('consul')('a node keeps its id from Consul, and has its region', async (t) => {
