@@ -1,6 +1,7 @@
 // Turns the failures of RocksDB and its binding into errors for the operator. Pure.
 
 import { StartError } from '../../common/runtime/role.ts';
+import { damageAdvice } from './damage-advice.ts';
 import { DataDirectoryLocked, StoreCorrupted } from './key-value-store.ts';
 
 /** The binding needs system libraries that slim container images and older systems lack. */
@@ -32,17 +33,19 @@ export function explainOpenFailure(error: unknown, directory: string): Error {
   if (/lock hold by current process|While lock file/.test(message)) {
     return new DataDirectoryLocked(`${directory} is in use by another process (or by this one)`, { cause: error });
   }
-  if (isCorruption(message)) {
-    return new StoreCorrupted(`the state store ${directory} is damaged: ${message}`, { cause: error });
-  }
+  if (isCorruption(message)) return damaged(error, directory);
   return new Error(`the state store ${directory} cannot be opened: ${message}`, { cause: error });
 }
 
 export function explainReadFailure(error: unknown, directory: string): Error {
   const message = messageOf(error);
   return isCorruption(message)
-    ? new StoreCorrupted(`the state store ${directory} is damaged: ${message}`, { cause: error })
+    ? damaged(error, directory)
     : new Error(`the state store ${directory} cannot be read: ${message}`, { cause: error });
+}
+
+function damaged(cause: unknown, directory: string): Error {
+  return new StoreCorrupted(`the state store ${directory} is damaged: ${messageOf(cause)}; ${damageAdvice}`, { cause });
 }
 
 function isCorruption(message: string): boolean {

@@ -1,5 +1,7 @@
 // The errors of openLog. Neither is ever repaired silently: the operator decides.
 
+import { damageAdvice } from '../damage-advice.ts';
+
 /** The log contradicts itself somewhere other than in its unsynced tail. */
 export class LogCorrupted extends Error {
   override readonly name = 'LogCorrupted';
@@ -7,7 +9,7 @@ export class LogCorrupted extends Error {
   readonly offset: number;
 
   constructor(problem: string, place: { file: string; offset: number }) {
-    super(`the write-ahead log is damaged: ${problem} (${place.file}, offset ${place.offset})`);
+    super(`the write-ahead log is damaged: ${problem} (${place.file}, offset ${place.offset}); ${damageAdvice}`);
     this.file = place.file;
     this.offset = place.offset;
   }

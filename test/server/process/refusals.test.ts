@@ -77,7 +77,7 @@ test('a log that is damaged in the middle is refused with file and offset, and n
   const bytes = readFileSync(segment);
   bytes[600]! ^= 0xff;
   writeFileSync(segment, bytes);
-  await refuses(t, args, /^rollcall server: .*\.log.*\b\d+/);
+  await refuses(t, args, /^rollcall server: .*\.log.*\b\d+\); replace this core node/);
   t.true(readFileSync(segment).equals(bytes));
   t.false(existsSync(`${segment}.broken`));
 });

@@ -216,7 +216,10 @@ test('a damaged table is an error of the read that meets it, never wrong rows', 
   await writeFile(table, bytes.fill(0x5a, 200, 210));
   const store = await openRocksdbStore({ path: directory });
   t.teardown(() => store.close());
-  await t.throwsAsync(store.getMany([Buffer.from('k0')]), { name: 'StoreCorrupted', message: /checksum/ });
+  await t.throwsAsync(store.getMany([Buffer.from('k0')]), {
+    name: 'StoreCorrupted',
+    message: /checksum.*; replace this core node/s,
+  });
   const scan = async (): Promise<void> => {
     for await (const rows of store.scan({ gte: Buffer.from('k'), lt: Buffer.from('l') })) t.is(rows.length, 0);
   };
