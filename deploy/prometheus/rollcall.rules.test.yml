@@ -26,6 +26,24 @@ tests:
               runbook: docs/runbooks/alerts.md#rollcallinstancefailing
               summary: 1 instances of db fail on b
               description: "Run: rollcall explain db"
+  - name: one core node is lost, and later the majority, beside an etcd that has the same trouble
+    interval: 30s
+    input_series:
+      - { series: 'rollcall_build_info{instance="a"}', values: 1x30 }
+      - { series: 'etcd_network_active_peers{instance="a",Remote="b"}', values: 1x10 0x20 }
+      - { series: 'etcd_network_active_peers{instance="a",Remote="c"}', values: 0x30 }
+      - { series: 'etcd_server_has_leader{instance="a"}', values: 1x10 0x20 }
+      - { series: 'etcd_network_active_peers{instance="etcd",Remote="x"}', values: 0x30 }
+      - { series: 'etcd_server_has_leader{instance="etcd"}', values: 0x30 }
+    promql_expr_test:
+      - expr: count by (alertname, Remote) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples: [{ labels: '{alertname="RollcallCoreNodeUnreachable", Remote="c"}', value: 1 }]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="RollcallCoreNodeUnreachable"}', value: 2 }
+          - { labels: '{alertname="RollcallNoLeader"}', value: 1 }
   - name: the host with the only instance of a service has failed, so no agent reports the service
     interval: 30s
     input_series:

@@ -1,5 +1,5 @@
-# Alerts for services, checks, DNS, proxy routes, syncs, certificates, backups and releases. The core
-# nodes have etcd's metrics, so etcd's own alerts cover the rest.
+# Alerts for services, hosts, core nodes, checks, DNS, proxy routes, syncs, certificates, backups and releases.
+# The core nodes have etcd's metrics, so etcd's own alerts can watch their disks and latency.
 # Test: promtool test rules *.test.yml
 groups:
   - name: rollcall
@@ -40,6 +40,23 @@ groups:
           runbook: docs/runbooks/alerts.md#rollcallhostsfailed
           summary: "Hosts that have failed: {{ $value }}"
           description: "Run: rollcall status. If a host is gone for good, run: rollcall node forget NAME"
+      # The other core nodes report it. The build leaves out an etcd that the same Prometheus scrapes.
+      - alert: RollcallCoreNodeUnreachable
+        expr: count by (Remote) (etcd_network_active_peers == 0 and on (job, instance) rollcall_build_info)
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/alerts.md#rollcallcorenodeunreachable
+          summary: "The core node with the id {{ $labels.Remote }} cannot be reached"
+          description: "The cluster can bear one failure less. Run: rollcall status"
+      - alert: RollcallNoLeader
+        expr: etcd_server_has_leader == 0 and on (job, instance) rollcall_build_info
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          runbook: docs/runbooks/alerts.md#rollcallnoleader
+          summary: "The core node {{ $labels.instance }} has no leader"
+          description: "It cannot reach a majority of the core nodes. Run: rollcall status"
       - alert: RollcallServiceNamesHidden
         expr: count(rollcall_agent_instances{service="(hidden)"}) > 0
         for: 15m
