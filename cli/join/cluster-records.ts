@@ -2,6 +2,7 @@
 
 import { KnownRecords } from '../../access/identity/known-records.ts';
 import { JoinStore } from '../../access/join/join-store.ts';
+import { sleep } from '../../common/runtime/wait.ts';
 import type { Member } from '../../common/wire/api/generated/messages.ts';
 import type { Authority } from '../../registry/records/access/join-records.ts';
 import { joinPrefix } from '../../registry/records/declaration.ts';
@@ -14,10 +15,16 @@ export function joinStore(session: Session): JoinStore {
   return new JoinStore(session.client, () => session.call());
 }
 
+/** The first core node answers a moment before it has stored its CA. */
+const founding = { pauseMs: 200, pausesMax: 15 } as const;
+
 /** All of them. Rejects if the cluster has no CA. */
 export async function readJoinRecords(session: Session): Promise<KnownRecords & { readonly authority: Authority }> {
-  const records = new KnownRecords((await readRows(session, joinPrefix)).rows);
-  if (records.authority !== undefined) return records as KnownRecords & { readonly authority: Authority };
+  for (let pauses = 0; pauses <= founding.pausesMax; pauses++) {
+    if (pauses > 0) await sleep(session.clock, founding.pauseMs);
+    const records = new KnownRecords((await readRows(session, joinPrefix)).rows);
+    if (records.authority !== undefined) return records as KnownRecords & { readonly authority: Authority };
+  }
   throw new ExitError(
     exitCodes.error,
     'this cluster has no CA of its own: start one core node with --init (docs/reference/security.md); on etcd, use "rollcall cert create"',
