@@ -70,8 +70,9 @@ class SortedTree {
     const content = (await readDefinitionFile(path)) ?? { error: 'does not exist' };
     // A file that was named must not pass without being read.
     agent.set(join(path), 'isSkipped' in content ? { error: content.error } : content);
-    if (kind === 'unclear')
-      complain(`If ${path} has the settings of a role, use: rollcall validate --role host --config-file ${path}`);
+    if (kind !== 'unclear') return;
+    const flag = path.endsWith('.env') ? '--env-file' : '--config-file';
+    complain(`If ${path} has the settings of a role, use: rollcall validate --role host ${flag} ${path}`);
   }
 
   async #addFolder(folder: string, agent: AgentFiles): Promise<void> {

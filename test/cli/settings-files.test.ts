@@ -111,4 +111,5 @@ test('validate tells settings from definitions, and points the settings of a rol
   t.regex(validate('b.yaml', plain.replace('5m', '5')).stdout, /^b.yaml:3: services.web.rules.idle-timeout: /);
   t.like(validate('c.yaml', 'services:\n- service: web\n  port: 80\n'), { status: 0 });
   t.regex(validate('host.yaml', 'node: a\n').stderr, /--role host --config-file host.yaml/);
+  t.regex(validate('host.env', 'ROLLCALL_HOST_NODE=a\n').stderr, /--role host --env-file host.env/);
 });
