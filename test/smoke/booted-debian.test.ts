@@ -46,9 +46,9 @@ testUnless(missingBuilder ?? (await missingMachine()))('the package works on a b
   await succeed('rollcall put a b');
   await succeed('systemctl is-active rollcall-backup.timer');
 
-  copyFileSync(join(import.meta.dirname, 'restarts-under-load.ts'), join(root, 'srv/restarts.mjs'));
+  copyFileSync(join(import.meta.dirname, 'restarts-under-load.ts'), join(root, 'srv/restarts.mts'));
   const restarts = 'rollcall-dns=10 rollcall-agent=3 rollcall-proxy=3';
-  const { asked, failed } = JSON.parse(await succeed(`${packagedNode} /srv/restarts.mjs ${restarts}`));
+  const { asked, failed } = JSON.parse(await succeed(`${packagedNode} /srv/restarts.mts ${restarts}`));
   t.log(asked);
   t.deepEqual(failed, [], 'no client notices a restart');
   // The port of a stopped service must not accept connections that nobody serves.
@@ -61,7 +61,7 @@ testUnless(missingBuilder ?? (await missingMachine()))('the package works on a b
   await succeed('cd /etc/rollcall && chmod 600 rollcall.env && chmod 644 rollcall-host.env && rm rollcall-proxy.env');
   // A client that keeps a lease alive must not hold up the restart.
   await succeed('systemd-run --unit=holder rollcall lock held sleep 600');
-  const upgrade = JSON.parse(await succeed(`${packagedNode} /srv/restarts.mjs /srv/next.deb=1`));
+  const upgrade = JSON.parse(await succeed(`${packagedNode} /srv/restarts.mts /srv/next.deb=1`));
   t.log(upgrade.asked);
   // With a single core node, the cluster is away for a moment, which a proxy can only report.
   const noticed = upgrade.failed.filter((failure: string) => failure !== 'proxy: status 503');
@@ -102,7 +102,7 @@ testUnless(missingBuilder ?? (await missingMachine()))('the package works on a b
   const before = await created();
   await succeed('systemctl start rollcall-host');
   t.is((await run(`systemctl is-active ${roles}`)).stdout, `active\n${'inactive\n'.repeat(3)}`);
-  const ofHost = JSON.parse(await succeed(`${packagedNode} /srv/restarts.mjs rollcall-host=3`));
+  const ofHost = JSON.parse(await succeed(`${packagedNode} /srv/restarts.mts rollcall-host=3`));
   t.deepEqual(ofHost.failed, [], 'no client notices a restart of the host');
   t.is(await created(), before);
   await tryVirtualAddresses(t, machine);

@@ -107,8 +107,8 @@ test('one command installs a fleet, upgrades it under load, and replaces a core 
   const loads = [];
   for (const name of ['core-1', 'web-5']) {
     await on(name, 'rollcall service wait web && rollcall service wait echo');
-    copyFileSync(join(import.meta.dirname, 'fleet-requests.ts'), join(machines[name]!.root, 'srv/requests.mjs'));
-    await on(name, `systemd-run --unit=load -p StandardOutput=file:/srv/load.json ${packagedNode} /srv/requests.mjs`);
+    copyFileSync(join(import.meta.dirname, 'fleet-requests.ts'), join(machines[name]!.root, 'srv/requests.mts'));
+    await on(name, `systemd-run --unit=load -p StandardOutput=file:/srv/load.json ${packagedNode} /srv/requests.mts`);
     loads.push(() => on(name, 'systemctl stop load && cat /srv/load.json'));
   }
 
