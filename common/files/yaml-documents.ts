@@ -2,7 +2,7 @@
 // because the library takes exponential time for nested merges, and forgets the lines.
 
 import { isUtf8 } from 'node:buffer';
-import type { ErrorCode, ParsedNode, Tags, YAMLMap } from 'yaml';
+import type { CST, ErrorCode, LineCounter, ParsedNode, Tags, YAMLMap } from 'yaml';
 import { lateLibraries } from '../runtime/late-libraries.ts';
 import {
   type Budget,
@@ -21,6 +21,8 @@ import { FileProblem } from './file-problem.ts';
 const lexemesPerPart = 3;
 const standard = 'tag:yaml.org,2002:';
 const documentsMax = 10_000;
+/** The parser's stack also has the document and a value. `TreeBuilder` applies the exact limit. */
+const parserDepthMax = documentLimits.depth + 3;
 
 /** What Python and Ruby write for plain text, lists and bytes. */
 const customTags: Tags = [
@@ -65,14 +67,16 @@ function documentsOf(text: string, limits: SizeLimits, budget: Budget): readonly
   const lineAt = (offset: number): number => lines.linePos(Math.max(0, offset)).line;
   // The library's test for repeated keys is quadratic. A `%YAML 1.1` line must not change types.
   const options = { uniqueKeys: false, schema: 'core', resolveKnownTags: true, merge: false, prettyErrors: false };
-  const parsed = yaml.parseAllDocuments(text, { ...options, customTags, lineCounter: lines });
+  const composer = new yaml.Composer({ ...options, customTags });
+  const parsed = Array.from(composer.compose(tokensOf(text, lines)));
   if (parsed.length > documentsMax) throw new FileProblem(`has more than ${documentsMax} documents`);
   const documents: Document[] = [];
   // A stream without a document has its errors itself.
-  for (const { contents, errors, warnings } of 'empty' in parsed ? [{ ...parsed, contents: null }] : parsed) {
+  for (const { contents, errors, warnings } of parsed.length > 0
+    ? parsed
+    : [{ ...composer.streamInfo(), contents: null }]) {
     const error =
       errors[0] ?? warnings.find(({ code }) => code === 'TAG_RESOLVE_FAILED' || code === 'BAD_COLLECTION_TYPE');
-    if (error?.code === 'RESOURCE_EXHAUSTION') throw tooDeep(lineAt(error.pos[0]));
     if (error)
       throw new FileProblem(`is not valid YAML: ${reasons[error.code] ?? 'unexpected text'}`, lineAt(error.pos[0]));
     const builder = new TreeBuilder(lineAt, budget, limits);
@@ -82,16 +86,24 @@ function documentsOf(text: string, limits: SizeLimits, budget: Budget): readonly
   return documents;
 }
 
+/** The parser calls itself for each level that ends, so a deep text must be refused on the way down. */
+function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
+  const yaml = lateLibraries.yaml();
+  const parser = new yaml.Parser(lines.addNewLine);
+  lines.addNewLine(0);
+  for (const lexeme of new yaml.Lexer().lex(text)) {
+    yield* parser.next(lexeme);
+    if (parser.stack.length > parserDepthMax) throw tooDeep(lines.linePos(parser.offset - 1).line);
+  }
+  yield* parser.end();
+}
+
 /** Refuses a text before the parser spends memory on it: a dense megabyte would take 550. The lexer keeps nothing. */
 function weigh(text: string, limits: SizeLimits, budget: Budget): void {
   const yaml = lateLibraries.yaml();
-  let [line, scalars, brackets, dashes] = [1, 0, 0, 0];
+  let [line, scalars] = [1, 0];
   for (const lexeme of new yaml.Lexer().lex(text)) {
     for (let at = lexeme.indexOf('\n'); at >= 0; at = lexeme.indexOf('\n', at + 1)) line++;
-    if (lexeme === '[' || lexeme === '{') brackets++;
-    if (lexeme === ']' || lexeme === '}') brackets--;
-    dashes = lexeme === '-' || lexeme === '?' ? dashes + 1 : lexeme === ' ' ? dashes : 0;
-    if (brackets + dashes > documentLimits.depth + 1) throw tooDeep(line);
     if (lexeme === yaml.CST.SCALAR && ++scalars > limits.parts) throw tooManyParts(line, limits);
     budget.lexemes -= weightOf(lexeme);
     if (budget.lexemes < 0) throw new FileProblem('has too many names, values and brackets', line);

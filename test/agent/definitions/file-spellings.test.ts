@@ -77,8 +77,16 @@ test('what is too deep, too wide or endless is refused in one line', (t) => {
   const chain = Array.from({ length: 99 }, (_, index) => `a${index + 1}: &a${index + 1} [*a${index}]`).join('\n');
   const cases = [
     ['a.json', `{${keys}}`, /more than 1000 keys/],
-    ['a.yaml', '['.repeat(1_000_000), /nested more than/],
-    ['a.yaml', '- '.repeat(400_000), /nested more than/],
+    ['a.yaml', '['.repeat(1_000_000), /too many names, values and brackets/],
+    ['a.yaml', '['.repeat(9000), /nested more than/],
+    ['a.yaml', '- '.repeat(9000), /nested more than/],
+    ['a.yaml', `${'a: '.repeat(9000)}1\nb: 1`, /nested more than/],
+    ['a.yaml', `[${'a: '.repeat(9000)}]`, /nested more than/],
+    [
+      'a.yaml',
+      `${Array.from({ length: 200 }, (_, at) => '  '.repeat(20 * at) + '- '.repeat(20)).join('\n')}\n- b`,
+      /nested more than/,
+    ],
     ['a.yaml', `a0: &a0 x\n${chain}`, /nested more than/],
     ['a.yaml', 'service: a\ntags: &t [a, *t]', /^a.yaml:2: has an alias inside/],
     ['a.yaml', `a: &a ${'x'.repeat(500_000)}\nb: [${'*a,'.repeat(99)}]`, /expand/],
