@@ -165,8 +165,11 @@ for (const tokens of ['simple', 'jwt']) {
     await core.run('user', 'delete', 'ann');
     await api('DELETE', 'acl/auth-method/ci');
 
-    for (const prefix of ['', joinPrefix, aclRecords.prefix])
+    for (const prefix of ['', aclRecords.prefix])
       await core.run('snapshot', 'restore', file, '--online', `--prefix=${prefix}`);
+    await t.throwsAsync(core.run('snapshot', 'restore', file, '--online', `--prefix=${joinPrefix}`), {
+      message: /nothing below .* can be restored/,
+    });
     await t.throwsAsync(core.run('snapshot', 'restore', file, '--online', `--prefix=${signInRecords.prefix}`), {
       message: /never restored/,
     });
