@@ -8,7 +8,7 @@ import { failure, ifAllowed } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 
 export async function refuseIfForwarded(session: Session): Promise<void> {
-  if (session.agent !== undefined) return; // it forwards the change itself
+  if (session.agent !== undefined) return; // the agent decides where its keys are
   const store = storeOf(session);
   // A cluster without a sync has no bridge, so its nodes need not be read.
   const syncs = await ifAllowed(syncRecords.revisions(store, { limit: 1 }));
