@@ -15,7 +15,12 @@ function wrap(file: (path: string) => string, program: string): Promise<number> 
   const shell = { env: { CONSUL_HTTP_ADDR: '127.0.0.1:1' } } as unknown as ProcessShell;
   const flags = ['--service', 'web', '--port', '0', '--address', '127.0.0.1', '--log-level', 'fatal'];
   const argv = [...flags, '--', process.execPath, '-e', program];
-  return runWrapped(argv, { shell, clock: realClock, random: systemRandom }, file);
+  // A real supervisor ends with its job. Afterwards, it would reap the next job as an orphan of its own.
+  let hasEnded = false;
+  const clock = { ...realClock, after: (ms, action) => realClock.after(ms, () => hasEnded || action()) };
+  return runWrapped(argv, { shell, clock, random: systemRandom }, file).finally(() => {
+    hasEnded = true;
+  });
 }
 
 test.serial('a wrapped process is registered in the cluster of the host', async (t) => {
