@@ -11,8 +11,9 @@
 //   _v2._sub._web._tcp.service  PTR (RFC 6763 section 7.1)
 //   web-1.web.instance          A AAAA SRV SVCB HTTPS TXT
 
-import { partOf, type Selection } from '../../registry/catalog/selection.ts';
+import { type InstanceEntry, partOf, type Selection } from '../../registry/catalog/selection.ts';
 import { transportsOf } from '../../registry/catalog/service-entry.ts';
+import { isInMaintenance } from '../../registry/records/instances/verdict.ts';
 import { dnsLabel } from '../../registry/records/names/dns-label.ts';
 import {
   asAnswered,
@@ -63,7 +64,25 @@ export function instanceOwner(sources: Sources, name: Name, labels: readonly str
   if (service === undefined) return emptyOwner(sources.catalog);
   if (labels.length > 2) return undefined;
   if (id === undefined) return ownerAbove(sources.registry.selectHere(service, wholeService, sources.port));
-  return instancesOwner(sources, name, select(sources, service, byId(id)), true);
+  const selection = select(sources, service, byId(id));
+  const leaving = selection.serving.length === 0 ? leavingAmong(selection) : undefined;
+  if (!leaving?.size) return instancesOwner(sources, name, selection, true);
+  return owner(dependenciesOf(sources, leaving), (type) =>
+    type === RecordType.A || type === RecordType.AAAA
+      ? addressRecords({ sources, name, selection: leaving }, type)
+      : [],
+  );
+}
+
+/**
+ * Those that an operator has taken out, as if they served. They still work, and a client that has cached an SRV
+ * record of one must be able to resolve its target.
+ */
+function leavingAmong(selection: Selection): Selection {
+  const leaving = Iterator.from(selection.members())
+    .filter(({ instance }) => instance.status === 'draining' || isInMaintenance(instance))
+    .map((member): InstanceEntry => ({ ...member, instance: { ...member.instance, isAdmitted: true } }));
+  return partOf(selection, leaving);
 }
 
 function select({ port, registry }: Sources, service: string, selector: Selector): Selection {

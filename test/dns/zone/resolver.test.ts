@@ -535,6 +535,20 @@ test('no section has a record twice', (t) => {
   t.is(zone.ask('h.api.instance', 'TXT').answer.length, 1);
 });
 
+test('the target of a cached SRV record keeps its address through a drain or a maintenance', (t) => {
+  const checks = [{ id: '_service_maintenance:m', type: 'maintenance', status: 'critical' }];
+  const zone = new TestZone({
+    registry: {
+      ...registry,
+      '/rollcall/services/web/m': { address: '10.0.0.7', port: 80, status: 'critical', checks },
+    },
+  });
+  t.regex(zone.ask('web-leaving.web.instance').answer.join(), / A 10\.0\.0\.5$/);
+  t.regex(zone.ask('m.web.instance').answer.join(), / A 10\.0\.0\.7$/);
+  t.deepEqual(zone.ask('web-leaving.web.instance', 'SRV').answer, []);
+  t.deepEqual(zone.ask('web-sick.web.instance').answer, []);
+});
+
 test('instances that say the same are one SRV record', (t) => {
   const zone = new TestZone({
     registry: { '/rollcall/services/db/a': 'db.example.com:5432', '/rollcall/services/db/b': 'db.example.com:5432' },
