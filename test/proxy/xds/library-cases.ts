@@ -1,5 +1,7 @@
 // What each gRPC library must do with our resources. A test file declares these cases for its languages.
 
+import { readFileSync } from 'node:fs';
+import { gunzipSync } from 'node:zlib';
 import { deadlineMs, eventually } from '../../harness/eventually.ts';
 import { testUnless } from '../../harness/tools.ts';
 import { missingGrpcClient } from './grpc-clients.ts';
@@ -42,6 +44,13 @@ export function declareLibraryCases(language: GrpcLanguage): void {
     await switchTo('blue');
     await site.core.end('SIGKILL');
     await goesOnAt('blue');
+    // The host saves a change a moment after it has applied it.
+    await eventually('the copy on disk has the split', () => {
+      const [header] = gunzipSync(readFileSync(`${site.directory}/host/registry.gz`))
+        .toString()
+        .split('\n');
+      return JSON.parse(header!).routing.join().includes('"blue","percent":100');
+    });
     await site.host.end('SIGKILL');
     await site.startHost();
     await goesOnAt('blue');
