@@ -49,6 +49,14 @@ const steps = fc.array(
   { minLength: 12, maxLength: 30 },
 );
 
+/** Random cases can miss a state. */
+const throughEveryState = [
+  ...['warning', 'critical', 'maintenance', 'passing'].map((health) => ({ verb: 'write', health })),
+  ...['drain', 'undo', 'kill and hold', 'end hold', 'write'].map((verb) => ({ verb })),
+  { verb: 'write', node: 'host-b', tag: 'v2' },
+  ...['split', 'kill'].map((verb) => ({ verb })),
+];
+
 function site() {
   const clock = new SimulatedClock();
   const etcd = new ModelEtcd(clock);
@@ -161,7 +169,7 @@ test('each past moment shows the services and hosts that were live then', async 
       );
     }
   });
-  await fc.assert(property, { numRuns: 40 });
+  await fc.assert(property, { numRuns: 41, examples: [[throughEveryState]] });
   t.is([...seen].sort().join(''), 'cdghmpwz', 'the cases have reached every state');
 });
 
