@@ -74,6 +74,7 @@ test('a suite with tables is published with the others, or alone', (t) => {
   const all = [...suites, suite('dns'), suite('own', { onlyWhenNamed: true, tables: [] })];
   t.like(planOf(['--publish'], all), { chosen: all.slice(-2) });
   t.like(planOf(['--publish', '--only', 'own'], all), { chosen: all.slice(-1) });
+  t.like(planOf(['--publish', '--only', 'results'], all), { chosen: all.slice(-2, -1) });
 });
 
 test('a wrong command line is refused with the reason', (t) => {

@@ -48,7 +48,7 @@ export function usage(suites: readonly Suite[]): string {
   --profile-dir DIR
                   the same, and keeps the profiles in DIR
   --publish       the suites of docs/reference/performance.md; writes its figures and its plot;
-                  with --only, just the tables of: ${names(suites.filter(({ tables }) => tables))}`;
+                  with --only, just the results, or the tables of: ${names(suites.filter(({ tables }) => tables))}`;
 }
 
 /** Returns `help`, or what is wrong with the command line. */
@@ -98,8 +98,9 @@ function choose(only: string | undefined, suites: readonly Suite[]): Suite[] {
 }
 
 function chooseToPublish(only: string | undefined, suites: readonly Suite[]): Suite[] {
-  if (only === undefined)
-    return suites.filter(({ name, tables }) => tables || headlines.some(({ suite }) => suite === name));
+  const isOfResults = ({ name }: Suite): boolean => headlines.some(({ suite }) => suite === name);
+  if (only === undefined) return suites.filter((suite) => suite.tables || isOfResults(suite));
+  if (only === 'results') return suites.filter(isOfResults);
   const chosen = choose(only, suites);
   const other = chosen.find(({ tables }) => tables === undefined);
   if (other !== undefined) throw new Error(`--publish with --only: ${other.name} has no tables of its own`);
