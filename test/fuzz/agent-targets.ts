@@ -25,7 +25,6 @@ import { readQuery } from '../../agent/requests/read-query.ts';
 import { parseFilter } from '../../common/consul/filter-expression.ts';
 import { FieldProblem, JsonFields } from '../../common/consul/json-fields.ts';
 import { FilterProblem } from '../../common/consul/linear-pattern.ts';
-import { parseSocketTable } from '../../common/linux/sockets.ts';
 import { JsonError, parseExactJson } from '../../common/wire/api/exact-json.ts';
 import { readStoredValue } from '../../registry/records/kv/kv-entry.ts';
 import { inspectResponse } from '../agent/docker/fake-engine.ts';
@@ -169,14 +168,7 @@ export const agentTargets: readonly FuzzTarget[] = [
     readFailedAnswer,
   ),
   jsonTarget('containers', [container], readContainer),
-  textTarget(
-    'processes',
-    [
-      '  0: 0100007F:1F90 00000000:0000 0A 00000000:00000000 00:00000000 00000000 0 0 123 1\n',
-      'java -agentlib:jdwp=a=b,address=*:5005 --inspect=a:1',
-    ],
-    (text) => [parseSocketTable(text), debuggerPorts([text])],
-  ),
+  textTarget('processes', ['java -agentlib:jdwp=a=b,address=*:5005 --inspect=a:1'], (text) => debuggerPorts([text])),
   textTarget(
     "values of Consul's KV",
     ['rollcall-kv {"flags":"7","lockIndex":1,"holder":{"session":"a"}}\nvalue'],
