@@ -172,8 +172,9 @@ export function keepsIntentions(step: Step, { engine, firewall, furtherWays = []
 
   step('enforce fails for as long as a container is in a macvlan network', async (t, site) => {
     const { guest } = site;
+    // In the machine's own subnet, the container answers through the macvlan, so a check of its published port fails.
     await guest.shell(`${engine} network create -d macvlan -o parent=${uplink} --subnet 10.77.0.0/24 lan
-      ${engine} run -d --name vault --network apps -p 8200:80 -e SERVICE_NAME=vault ${httpd}
+      ${engine} run -d --name vault --network apps -p 8200:80 -e SERVICE_NAME=vault -e SERVICE_CHECK_TCP=false ${httpd}
       ${engine} network connect --ip ${macvlanAddress} lan vault`);
     await site.admin(`service wait vault ${patience}`);
     await site.admin(`intention allow billing vault ${patience}`);
